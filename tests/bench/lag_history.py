@@ -1,4 +1,5 @@
 """`lag_history`: queries on a full file, and the cost of sampling."""
+
 import json
 import os
 import pathlib
@@ -17,12 +18,15 @@ from results import Row, above, expect, progress, short, spread
 DAY_MS, CORE_PERCENT = 200, 1  # the goals
 GROUPS, PARTITIONS = 100, 16  # enough to fill the file within a week
 SAMPLED_PARTITIONS, EVERY_S, SAMPLES = 100, 10, 4
-DAY = ("select at, partition, lag from lag_history where group_id = 'g0007' "
-       "and at > ago('1d') and at < ago('5m')")
+DAY = (
+    "select at, partition, lag from lag_history where group_id = 'g0007' "
+    "and at > ago('1d') and at < ago('5m')"
+)
 QUERIES = {
     "a day of one group": DAY,
     "its sum for each sample": f"select at, sum(lag) from ({DAY}) group by at",
-    "the console's chart of all groups": "select live_lag_chart(604800000, null, null)"}
+    "the chart of all groups": "select live_lag_chart(604800000, null, null)",
+}
 
 
 def run_queries() -> Iterator[Row]:
@@ -31,24 +35,50 @@ def run_queries() -> Iterator[Row]:
         broker.stop()
         file = pathlib.Path(broker.dir) / "history.db"
         progress("a week of samples")
-        subprocess.run([ROOT / "build/bench/lag_history", file,
-                        str(max(8, int(GROUPS * min(SCALE, 1)))), str(PARTITIONS)], check=True)
+        subprocess.run(
+            [
+                ROOT / "build/bench/lag_history",
+                file,
+                str(max(8, int(GROUPS * min(SCALE, 1)))),
+                str(PARTITIONS),
+            ],
+            check=True,
+        )
         broker.restart()
-        expect(len(timed(broker, "sql", "--csv", DAY)[1]), 1 + 1435 * PARTITIONS, "rows")
+        expect(
+            len(timed(broker, "sql", "--csv", DAY)[1]),
+            1 + 1435 * PARTITIONS,
+            "rows",
+        )
         for title, query in QUERIES.items():
-            turns = [[1000 * timed(broker, "sql", "--csv", "--timeout", "1m", text)[0]
-                      for text in (query, "select 1")] for _ in range(3 * PAIRS)]
+            turns = [
+                [
+                    1000
+                    * timed(broker, "sql", "--csv", "--timeout", "1m", text)[0]
+                    for text in (query, "select 1")
+                ]
+                for _ in range(3 * PAIRS)
+            ]
             ours = [ms for ms, _ in turns]
-            yield Row({"query": title, "file, MiB": short(file.stat().st_size / 2 ** 20),
-                       "ms": spread(ours),
-                       "ratio to `select 1`": spread([a / b for a, b in turns])},
-                      turns, above(statistics.median(ours), DAY_MS, f"{title}: ms")
-                      if DAY in query else [])
+            yield Row(
+                {
+                    "query": title,
+                    "file, MiB": short(file.stat().st_size / 2**20),
+                    "ms": spread(ours),
+                    "ratio to `select 1`": spread([a / b for a, b in turns]),
+                },
+                turns,
+                above(statistics.median(ours), DAY_MS, f"{title}: ms")
+                if DAY in query
+                else [],
+            )
 
 
 def cpu_s(pid: int) -> float:
     """Of the broker, and of its children that have ended."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    fields = (
+        pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    )
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
@@ -79,11 +109,24 @@ def run_sampling() -> Iterator[Row]:
             plain = cpu_of_samples(start("history.keep=0"), groups)
             broker = start(f"history.every={EVERY_S}s")
             spent = cpu_of_samples(broker, groups) - plain
-            count = timed(broker, "sql", "--json", "select count(*) as n from lag_history "
-                          "where at = (select max(at) from lag_history)")[1]
+            count = timed(
+                broker,
+                "sql",
+                "--json",
+                "select count(*) as n from lag_history "
+                "where at = (select max(at) from lag_history)",
+            )[1]
             offsets = groups * SAMPLED_PARTITIONS
             expect(json.loads(count[0])["n"], offsets, "rows of a sample")
             percent = 100 * spent / 60
-            yield Row({"offsets": f"{offsets:,}", "CPU ms a sample": short(1000 * spent),
-                       "% of a core, at one a minute": short(percent)}, spent,
-                      above(percent, CORE_PERCENT, "% of a core") if offsets <= 10_000 else [])
+            yield Row(
+                {
+                    "offsets": f"{offsets:,}",
+                    "CPU ms a sample": short(1000 * spent),
+                    "% of a core, at one a minute": short(percent),
+                },
+                spent,
+                above(percent, CORE_PERCENT, "% of a core")
+                if offsets <= 10_000
+                else [],
+            )

@@ -132,8 +132,8 @@ def test_the_history_of_lag_waits_for_space(node, volume):
         produce_until_refused(connection, "big")
         fill(volume)
         until(lambda: "samples are missing" in node.told(), pause=0.2)
-        assert query(node.data, f"select count(*) from lag_history where at = {before}"
-                     ) == ([(2,)], "")
+        assert query(node.data, "select count(*) from lag_history "
+                                f"where at = {before}") == ([(2,)], "")
         assert delete(connection, "big") == 0, node.told()
         assert sampled(node.data)
     node.stop()

@@ -1,4 +1,5 @@
 """A clock that jumps ahead neither deletes samples of lag nor invents them."""
+
 import struct
 import time
 
@@ -42,5 +43,7 @@ def test_a_jump_during_the_sleep_of_an_idle_broker(node, tmp_path):
     down = now_ms() // 1000 * 1000 + 3000
     time.sleep(5)
     node.start()
-    assert query(node.data, f"select offset from lag_history where at in ({early}, {down})"
-                 )[0] == [(90,)]
+    assert query(
+        node.data,
+        f"select offset from lag_history where at in ({early}, {down})",
+    )[0] == [(90,)]

@@ -134,7 +134,8 @@ def test_a_wrong_advertised_address_is_found_on_request(start_brokers, console):
 def test_the_lag_chart_reaches_back_before_a_restart(start_brokers, console):
     broker = start_brokers(**QUICK)
     broker.run("produce", "orders", data="x\n" * 5000)
-    broker.run("group", "reset", "night", "--topic", "orders", "--to", "first", "--yes")
+    broker.run("group", "reset", "night", "--topic", "orders", "--to", "first",
+               "--yes")
     sampled(broker.data())
     broker.run("group", "reset", "night", "--to", "end", "--yes")
     time.sleep(10 - time.time() % 10)  # the first point in memory covers 10 s

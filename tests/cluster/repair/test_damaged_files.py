@@ -303,9 +303,11 @@ def test_damage_is_harmless(cluster, past, kind, injury, role, state):
 def test_every_file_has_a_kind(past):
     """A new kind of file needs rows above. The quorum's log and all partitions
     have the same kinds of files. Write-ahead files exist only under load, so
-    their rows are in test_wal.py."""
+    their rows are in test_wal.py. history.db comes with the first sample, and
+    test_lag_history.py damages it."""
     folder = past.newer / "1"
     patterns = {os.path.basename(pattern) for pattern, _ in KINDS.values()}
+    patterns.add("history.db*")
     assert [str(path) for path in folder.rglob("*") if path.is_file() and not
             any(fnmatch.fnmatch(path.name, p) for p in patterns)
             and path.suffix != ".deleted" and path.parent.name != "has-records"

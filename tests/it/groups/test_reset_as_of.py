@@ -1,4 +1,5 @@
 """`group reset --as-of` puts a group where `lag_history` saw it."""
+
 import datetime
 import time
 
@@ -13,7 +14,7 @@ from wire import Connection
 
 pytestmark = pytest.mark.ours
 
-ODD = "it's \"odd\" --"
+ODD = 'it\'s "odd" --'
 
 
 def date(ms, hours=0):
@@ -68,7 +69,9 @@ def offsets(broker, group):
 
 def test_it_rewinds_with_a_preview_and_an_undo(night):
     groups, before = Groups(night.dir()), offsets(night, ODD)
-    assert "read again" in groups.run("reset", ODD, "--as-of", date(night.then), "--dry-run")
+    assert "read again" in groups.run(
+        "reset", ODD, "--as-of", date(night.then), "--dry-run"
+    )
     assert offsets(night, ODD) == before
     groups.run("reset", ODD, "--as-of", date(night.then, 2), "--yes")
     found = offsets(night, ODD)
@@ -76,8 +79,17 @@ def test_it_rewinds_with_a_preview_and_an_undo(night):
     assert found == {("orders", 0): 10, ("orders", 1): 0, ("later", 0): 0}
     groups.run("undo", ODD, "--yes")
     assert offsets(night, ODD) == before
-    assert groups.change("reset", ODD, "--as-of", night.then + 999, "--topic", "orders",
-                         "--partition", 0, "--dry-run") == {(ODD, 0): (90, 10)}
+    assert groups.change(
+        "reset",
+        ODD,
+        "--as-of",
+        night.then + 999,
+        "--topic",
+        "orders",
+        "--partition",
+        0,
+        "--dry-run",
+    ) == {(ODD, 0): (90, 10)}
 
 
 @pytest.mark.parametrize("group", ["gone", "deleted"])
@@ -86,20 +98,33 @@ def test_a_deleted_topic_is_skipped_and_a_deleted_group_returns(night, group):
     assert offsets(night, group)["orders", 0] == 10
 
 
-@pytest.mark.parametrize("group, words", [
-    ("trimmed", 'offset 10 of "trimmed-0", but its records were deleted up to offset 11'),
-    ("again", 'topic "again" was deleted and created again')])
+@pytest.mark.parametrize(
+    "group, words",
+    [
+        (
+            "trimmed",
+            '10 of "trimmed-0", but its records were deleted up to offset 11',
+        ),
+        ("again", 'topic "again" was deleted and created again'),
+    ],
+)
 def test_a_position_that_is_gone_is_refused(night, group, words):
     groups, before = Groups(night.dir()), offsets(night, group)
-    assert words in groups.run("reset", group, "--as-of", night.then, "--yes", code=1)
+    assert words in groups.run(
+        "reset", group, "--as-of", night.then, "--yes", code=1
+    )
     assert offsets(night, group) == before
-    groups.run("reset", group, "--as-of", night.then, "--topic", "orders", "--yes")
+    groups.run(
+        "reset", group, "--as-of", night.then, "--topic", "orders", "--yes"
+    )
     assert offsets(night, group)["orders", 0] == 10
 
 
 def test_a_time_without_samples_is_refused(night):
     def refusal(group, when, code):
-        return Groups(night.dir()).run("reset", group, "--as-of", when, "--yes", code=code)
+        return Groups(night.dir()).run(
+            "reset", group, "--as-of", when, "--yes", code=code
+        )
 
     assert "has no samples between" in refusal(ODD, night.down, 1)
     assert "lag_history begins at" in refusal(ODD, "12h", 1)

@@ -206,7 +206,7 @@ def test_the_queries_run_and_hide_internal_topics(tmp_path, start_broker):
                "tidemark produce orders {} {}")
     reader.follow(text)
     # This broker has not run for a night.
-    reader.warning = "warning: lag_history (has no samples yet|begins at).*\n"
+    reader.warning = "warning: (lag_)?history (has no|begins|is empty).*\n"
     for block in blocks(text, "sql"):
         for query in block.split("\n\n"):
             printed = reader.run(f"tidemark sql {shlex.quote(query)}")

@@ -1,4 +1,5 @@
 """Waits for samples of `lag_history`, on brokers that take one each second."""
+
 import json
 import subprocess
 import time
@@ -16,11 +17,16 @@ def now_ms():
 def query(folder, text):
     """The rows as tuples, and the warnings."""
     done = subprocess.run(
-        [clients.PROGRAM, "sql", "--json", "--data", folder, text], text=True,
-        capture_output=True, timeout=100, check=False)
+        [clients.PROGRAM, "sql", "--json", "--data", folder, text],
+        text=True,
+        capture_output=True,
+        timeout=100,
+        check=False,
+    )
     assert done.returncode == 0, (text, done.stderr)
-    return [tuple(json.loads(line).values())
-            for line in done.stdout.splitlines()], done.stderr
+    return [
+        tuple(json.loads(line).values()) for line in done.stdout.splitlines()
+    ], done.stderr
 
 
 def sampled(folder):
@@ -31,7 +37,9 @@ def sampled(folder):
     def newest():
         [(at,)], _ = query(folder, "select max(at) from lag_history")
         now, _ = query(folder, f"select {columns} from lag order by 1, 2, 3")
-        then, _ = query(folder, f"select {columns} from lag_history "
-                                f"where at = {at or 0}")
+        then, _ = query(
+            folder, f"select {columns} from lag_history where at = {at or 0}"
+        )
         return at and at > begun and now == then and at
+
     return until(newest, 90, pause=0.4)

@@ -129,10 +129,18 @@ class Process:
         raise LookupError("VmHWM")
 
 
+def is_sampler(pid):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return b"--lag-sample" in pathlib.Path(
+            f"/proc/{pid}/cmdline").read_bytes()
+    return False
+
+
 def jobs(broker):
-    """The ids of the broker's child processes."""
+    """The ids of the broker's child processes, but for the one that samples lag
+    each minute."""
     found = []
     for task in pathlib.Path(f"/proc/{broker}/task").iterdir():
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             found += map(int, (task / "children").read_text().split())
-    return found
+    return [pid for pid in found if not is_sampler(pid)]

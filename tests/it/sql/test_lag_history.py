@@ -1,4 +1,5 @@
 """The table `lag_history` on one broker: samples, restarts, gaps and damage."""
+
 import pathlib
 import sqlite3
 import time
@@ -18,7 +19,7 @@ from wire import Connection
 
 pytestmark = pytest.mark.ours
 
-ODD = "it's \"odd\" ü"
+ODD = 'it\'s "odd" ü'
 
 
 def fill(raw, topic, partition, count, **more):
@@ -52,15 +53,19 @@ def test_the_lag_of_last_night_survives_a_stop_and_a_kill(start_broker):
     broker = start_broker(**QUICK)
     behind = lag_of_5000(broker)
     later = catch_up(broker)
-    sums = ("select at, sum(lag) from lag_history where group_id = 'night' and "
-            f"at in ({behind}, {later}) group by at")
+    sums = (
+        "select at, sum(lag) from lag_history where group_id = 'night' and "
+        f"at in ({behind}, {later}) group by at"
+    )
     for end in (broker.stop, broker.kill):
         end()
         broker.restart()
         # Partition 0 has not changed, and still counts.
         assert query(broker.dir(), sums) == ([(behind, 5007), (later, 7)], "")
-    assert query(broker.dir(), "select partition, max(lag) from lag_history "
-                               "where at > ago('12h')")[0] == [(1, 5000)]
+    assert query(
+        broker.dir(),
+        "select partition, max(lag) from lag_history where at > ago('12h')",
+    )[0] == [(1, 5000)]
 
 
 def test_an_idle_broker_sleeps_and_its_history_goes_on(start_broker):
@@ -72,8 +77,10 @@ def test_an_idle_broker_sleeps_and_its_history_goes_on(start_broker):
     broker.kill()
     broker.restart()
     found, warning = query(
-        broker.dir(), "select at, lag, behind_ms from lag_history where "
-        f"partition = 0 and at between {woken - 3000} and {woken}")
+        broker.dir(),
+        "select at, lag, behind_ms from lag_history where "
+        f"partition = 0 and at between {woken - 3000} and {woken}",
+    )
     assert not warning and len(found) >= 3 and found[0][0] >= first
     assert {lag for _, lag, _ in found} == {7}
     # The unread record is an hour old, and ages with each sample.
@@ -87,8 +94,16 @@ def test_retention_wakes_the_history(start_broker):
         create(raw, "t", **{"retention.ms": "7000"})
         fill(raw, "t", 0, 5, timestamp=now_ms())
         assert commit(raw, "g", "t", 1) == 0
-    until(lambda: query(broker.dir(), "select lost from lag_history where at = "
-                        "(select max(at) from lag_history)")[0] == [(4,)], 60, pause=0.5)
+    until(
+        lambda: query(
+            broker.dir(),
+            "select lost from lag_history where at = "
+            "(select max(at) from lag_history)",
+        )[0]
+        == [(4,)],
+        60,
+        pause=0.5,
+    )
 
 
 def test_a_period_that_is_not_covered_warns(start_broker):
@@ -102,19 +117,33 @@ def test_a_period_that_is_not_covered_warns(start_broker):
     last = sampled(folder)
 
     def warning(condition):
-        return query(folder, f"select count(*) from lag_history where {condition}")[1]
+        return query(
+            folder, f"select count(*) from lag_history where {condition}"
+        )[1]
 
     assert "lag_history begins at" in warning("at > ago('12h')")
     assert "lag_history begins at" in warning("date(at) = '2026-01-31'")
     assert "is in the future" in warning("at > now() + 3600000")
-    assert "is in the future" in ask_sql(folder, "select sample_at(now() + 3600000)", code=1)
-    for condition in ("1", "at > ago('12h')", f"at >= {first}", f"at = {stopped // 1000 * 1000 + 3000}",
-                      f"at >= {first} and group_id = 'unknown'"):
+    assert "is in the future" in ask_sql(
+        folder, "select sample_at(now() + 3600000)", code=1
+    )
+    for condition in (
+        "1",
+        "at > ago('12h')",
+        f"at >= {first}",
+        f"at = {stopped // 1000 * 1000 + 3000}",
+        f"at >= {first} and group_id = 'unknown'",
+    ):
         assert "has no samples between" in warning(condition), condition
     assert "no sample in the asked period" in warning(f"at = {first + 1}")
-    for condition in (f"at = {first}", f"at = sample_at({first + 1})",
-                      f"at >= {last}", "at > now()", "at = null",
-                      "at = (select max(at) from lag_history)"):
+    for condition in (
+        f"at = {first}",
+        f"at = sample_at({first + 1})",
+        f"at >= {last}",
+        "at > now()",
+        "at = null",
+        "at = (select max(at) from lag_history)",
+    ):
         assert warning(condition) == "", condition
 
 
@@ -130,22 +159,28 @@ def test_conditions_and_orders_give_the_rows_of_a_plain_copy(start_broker):
     middle = catch_up(broker)
     Groups(folder).run("delete", "night", "--yes")
     last = sampled(folder)
-    assert query(folder, f"select distinct group_id from lag_history where at = {last}"
-                 )[0] == [("7",), (ODD,)]
-    copy = (f"with lag_history as materialized (select * from temp.lag_history "
-            f"where +at <= {last}) ")
+    assert query(
+        folder, f"select distinct group_id from lag_history where at = {last}"
+    )[0] == [("7",), (ODD,)]
+    copy = (
+        f"with lag_history as materialized (select * from temp.lag_history "
+        f"where +at <= {last}) "
+    )
     for rest in (
-            "order by at desc, group_id, topic, partition",
-            f"and at > {first} and at < {last} order by 1, 2, 3, 4",
-            f"and at >= {middle}.5 and topic = 'bills' order by 1, 2, 3, 4",
-            f"and at = '{middle}' and group_id = 7 order by 1, 2, 3, 4",
-            "and group_id in ('night', '7') order by at, group_id, topic, partition",
-            "and date(at) between date('now', '-1 day') and date('now') order by 1, 2, 3, 4",
-            "and not date(a.at) = '2026-01-31' and date(at) > '2026-01-31' order by 1, 2, 3, 4",
-            "and group_id = 'NIGHT' collate nocase order by 1, 2, 3, 4",
-            f"and (at = {middle} or group_id = 'night') order by 1, 2, 3, 4",
-            "and exists (select 1 from lag_history b where b.at = a.at - 1000 and "
-            "b.group_id = a.group_id) order by 1, 2, 3, 4"):
+        "order by at desc, group_id, topic, partition",
+        f"and at > {first} and at < {last} order by 1, 2, 3, 4",
+        f"and at >= {middle}.5 and topic = 'bills' order by 1, 2, 3, 4",
+        f"and at = '{middle}' and group_id = 7 order by 1, 2, 3, 4",
+        "and group_id in ('night', '7') order by 1, 2, 3, 4",
+        "and date(at) between date('now', '-1 day') and date('now') "
+        "order by 1, 2, 3, 4",
+        "and not date(a.at) = '2026-01-31' and date(at) > '2026-01-31' "
+        "order by 1, 2, 3, 4",
+        "and group_id = 'NIGHT' collate nocase order by 1, 2, 3, 4",
+        f"and (at = {middle} or group_id = 'night') order by 1, 2, 3, 4",
+        "and exists (select 1 from lag_history b where b.at = a.at - 1000 and "
+        "b.group_id = a.group_id) order by 1, 2, 3, 4",
+    ):
         text = f"select * from lag_history a where at <= {last} {rest}"
         found = query(folder, text)[0]
         assert found == query(folder, copy + text)[0], text
@@ -164,10 +199,15 @@ def test_a_damaged_history_is_replaced(start_broker, damage):
     else:
         broker.stop()
         data = file.read_bytes()
-        file.write_bytes(b"?" * 100 + data[100:] if damage == "header"
-                         else data.replace(b"orders", b"ordert"))
+        file.write_bytes(
+            b"?" * 100 + data[100:]
+            if damage == "header"
+            else data.replace(b"orders", b"ordert")
+        )
         broker.restart()
-    found, warning = query(folder, f"select * from lag_history where at = {behind}")
+    found, warning = query(
+        folder, f"select * from lag_history where at = {behind}"
+    )
     assert found == [] and "lag_history" in warning
     assert catch_up(broker)
     assert file.with_suffix(".db.damaged").exists() == (damage != "deleted")
@@ -181,8 +221,11 @@ def test_old_samples_go_and_keep_0_turns_it_off(start_broker):
 
     def periods():
         catch_up(broker)
-        with sqlite3.connect(f"file:{broker.dir()}/history.db?mode=ro", uri=True) as db:
+        with sqlite3.connect(
+            f"file:{broker.dir()}/history.db?mode=ro", uri=True
+        ) as db:
             return db.execute("select min(first_at) from periods").fetchone()[0]
+
     until(lambda: periods() > behind, 60)
 
     off = start_broker(**QUICK, **{"history.keep": 0})
@@ -197,7 +240,9 @@ def test_old_samples_go_and_keep_0_turns_it_off(start_broker):
 
 def test_rebalances_survive_a_restart_and_come_once(start_broker):
     broker = start_broker(**QUICK)
-    every = "select at, group_id, generation, reason, duration_ms from rebalances"
+    every = (
+        "select at, group_id, generation, reason, duration_ms from rebalances"
+    )
     with Connection(broker.bootstrap) as raw:
         create(raw, "t")
         assert commit(raw, "other", "t", 0) == 0
@@ -212,12 +257,17 @@ def test_rebalances_survive_a_restart_and_come_once(start_broker):
 
 def test_the_table_history_says_what_it_lacks(start_broker):
     broker = start_broker()
-    night = ("select max(value) from history where metric = 'lag' and "
-             "group_id = 'night' and at > ago('12h')")
+    night = (
+        "select max(value) from history where metric = 'lag' and "
+        "group_id = 'night' and at > ago('12h')"
+    )
     assert "has no console" in query(broker.dir(), night)[1]
     ask(f"{broker.dir()}/admin.sock", {"verb": "console.link"})
     assert "history begins at" in query(broker.dir(), night)[1]
-    for text in ("select * from history", "select * from history where at > ago('1s')"):
+    for text in (
+        "select * from history",
+        "select * from history where at > ago('1s')",
+    ):
         assert query(broker.dir(), text)[1] == ""
 
 
@@ -231,14 +281,23 @@ def test_a_user_sees_only_the_groups_and_topics_of_its_rights():
                 assert commit(raw, group, topic, 3) == 0
         at = sampled(secure.data)
         ann = secure.remote("ann")
-        assert ann.rows(f"select group_id, topic, lag from lag_history where at = {at}"
-                        ) == [{"group_id": "billing", "topic": "orders", "lag": 7}]
-        for names, lag in (("null, null", 7), ("'wages', null", 0), ("null, 'payroll'", 0)):
-            assert ann.rows(f"select live_lag_chart(600000, {names}) ->> '$.lag[#-1]' "
-                            "as lag") == [{"lag": lag}]
+        assert ann.rows(
+            f"select group_id, topic, lag from lag_history where at = {at}"
+        ) == [{"group_id": "billing", "topic": "orders", "lag": 7}]
+        for names, lag in (
+            ("null, null", 7),
+            ("'wages', null", 0),
+            ("null, 'payroll'", 0),
+        ):
+            assert ann.rows(
+                f"select live_lag_chart(600000, {names}) ->> '$.lag[#-1]' "
+                "as lag"
+            ) == [{"lag": lag}]
         with secure.connect("ann") as own:
             for name in ("periods", "all", "changes"):
                 assert verb(own, f"lag_history.{name}", period=1)[0]["denied"]
-        Groups(secure.data).run("reset", "billing", "--to", "end", "--topic", "orders", "--yes")
+        Groups(secure.data).run(
+            "reset", "billing", "--to", "end", "--topic", "orders", "--yes"
+        )
         ann.run("group", "reset", "billing", "--as-of", at, "--yes", code=0)
         assert committed(raw, "billing") == {("orders", 0): 3, ("wages", 0): 3}

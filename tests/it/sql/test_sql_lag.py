@@ -129,9 +129,11 @@ def test_describe_and_sql_tell_when_lag_counts_markers(start_broker):
             assert commit(raw, group, "t", offset) == 0
     assert "markers" in cli.lines("group", "describe", "before")[-1]
     assert "markers" not in cli.run("group", "describe", "after")
-    for columns, group, warns in (("lag", "before", True), ("lag", "after", False),
-                                  ("offset", "before", False)):
-        said = query(broker.dir(), f"select {columns} from lag where group_id = '{group}'")[1]
+    for column, group, warns in (("lag", "before", True),
+                                 ("lag", "after", False),
+                                 ("offset", "before", False)):
+        _, said = query(broker.dir(),
+                        f"select {column} from lag where group_id = '{group}'")
         assert ("markers" in said) == warns
 
 

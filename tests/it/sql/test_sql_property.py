@@ -85,7 +85,8 @@ def fill(site, raw):
     socket = os.path.join(site.broker.dir(), "admin.sock")
     ask(socket, {"verb": "console.link"})  # starts the history
     until(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
-    until(lambda: run(site.broker.dir(), ["select 1 from lag_history"])[0], pause=0.5)
+    until(lambda: run(site.broker.dir(), ["select 1 from lag_history"])[0],
+          pause=0.5)
 
 
 def decode(row):

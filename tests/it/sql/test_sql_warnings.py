@@ -210,8 +210,9 @@ def test_the_queries_of_the_manual_get_no_warning(folder):
     for query in queries:
         query = re.sub(r"topic = '[^']*'", "topic = 't'", query)
         # This broker has not run for a night.
-        assert not re.sub("warning: lag_history (has no samples yet|begins at).*\n",
-                          "", run(folder, "sql", query).stderr), query
+        assert not re.sub(
+            "warning: (lag_)?history (has no|begins|is empty).*\n", "",
+            run(folder, "sql", query).stderr), query
 
 
 def test_a_warning_is_one_line_for_its_own_query(folder):
