@@ -238,7 +238,11 @@ static enum err group_change_send(const struct group_change *change,
     jsonwrite_end(&request);
     err = ask(change->cli->place, memtext_get(&text), NULL, NULL, why);
     memtext_free(&text);
-    return err;
+    return err != ERR_UNKNOWN_VERB
+               ? err
+               : why_set(why, err,
+                         "nothing was changed, because this broker or "
+                         "the controller runs an older version: upgrade it");
 }
 
 /* Why one of the groups cannot change now; null: all can. */

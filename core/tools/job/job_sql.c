@@ -309,6 +309,7 @@ static enum err query_run(struct query *query, struct str text,
             jsontree_member(query->job->request, "params")->text;
 
         options.params = str_is_null(params) ? STR_LIT("{}") : params;
+        options.skips_notes = true; /* a warning fails a request of /sql */
         sink = (struct sql_sink){query_format_columns, query_format_row,
                                  &query->out, query_warn};
     }

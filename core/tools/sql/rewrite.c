@@ -111,6 +111,10 @@ static void rewrite_split(struct rewrite *r)
             open = outer;
         }
         r->has_collation |= token_is(it->token, "collate");
+        r->has_switch |= r->count > 2 && it->token.kind == TOKEN_STRING &&
+                         token_is(it[-1].token, "= == != <>") &&
+                         it[-2].token.kind == TOKEN_STRING &&
+                         !token_is(it[-3].token, "-> ->> ||");
         r->count +=
             it->token.kind != TOKEN_UNCLOSED && !token_is(it->token, ";");
     }

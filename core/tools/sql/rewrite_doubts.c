@@ -7,7 +7,6 @@
 #include "base/must.h"
 #include "base/units.h"
 
-#include <ctype.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 
@@ -39,8 +38,10 @@ static const char doubt_type[] =
 static void doubt_watch(struct rewrite *r, const struct term *term,
                         enum doubt_use use)
 {
-    rewrite_wrap(r, term, "warn_if_unlike(",
-                 arena_printf(r->arena, ", %d)", (int)use).ptr);
+    if (r->matching_count == 0) {
+        rewrite_wrap(r, term, "warn_if_unlike(",
+                     arena_printf(r->arena, ", %d)", (int)use).ptr);
+    }
 }
 
 /* As milliseconds, all these numbers are before March 1973. Smaller ones, such
@@ -233,6 +234,15 @@ void doubt_order(struct rewrite *r, const struct term *term, struct type type)
     }
 }
 
+/* Whether more than white space follows a number, as in '1KB'. */
+static bool doubt_has_suffix(const char *text)
+{
+    char *end;
+
+    (void)strtod(text, &end);
+    return end != text && end[strspn(end, " \t\r\n")] != '\0';
+}
+
 /* Checks a column that is compared with a constant. */
 static void doubt_column(struct rewrite *r, struct term *term,
                          const struct term *other, bool is_ordered)
@@ -256,13 +266,15 @@ static void doubt_column(struct rewrite *r, struct term *term,
                rewrite_is(r, other->first, "true false")) {
         rewrite_warn(r, doubt_truth);
     } else if (type.converts_text && other->type.is_quoted &&
-               (other->type.kind == TYPE_TEXT ||
-                other->type.kind == TYPE_DATE)) {
+               (other->type.kind == TYPE_DATE ||
+                (text != NULL &&
+                 (doubt_has_suffix(text) ||
+                  (strpbrk(text, "0123456789") == NULL && !r->has_switch))))) {
         rewrite_warn(r, doubt_unit);
     } else if (type.kind == TYPE_UNKNOWN && !type.is_computed &&
                !type.is_text && !str_is_null(term->name) && !term->is_watched &&
                text != NULL &&
-               (has_unit || (is_ordered && isdigit((unsigned char)*text)))) {
+               (has_unit || (is_ordered && doubt_has_suffix(text)))) {
         /* The computed columns of a view do not declare that they are numbers.
          */
         doubt_watch(r, term, DOUBT_UNIT);
@@ -331,6 +343,9 @@ void doubt_call(struct rewrite *r, struct token function,
         } else if (token_is(function, "avg sum total") &&
                    doubt_is_date(at->type)) {
             rewrite_warn(r, doubt_date);
+        } else if (token_is(function, "avg") && at->type.kind == TYPE_UNKNOWN &&
+                   at->type.is_computed) {
+            doubt_watch(r, at, DOUBT_ARITHMETIC);
         }
     }
 }
@@ -351,6 +366,11 @@ void doubt_path(struct rewrite *r)
     const char *at =
         token.kind == TOKEN_STRING ? token_value(token, r->arena).ptr : "";
 
+    if (*at == '.' ||
+        (*at != '\0' && *at != '$' && at[strlen(at) - 1] == '.')) {
+        rewrite_warn(r, "a dot at the start or end of a path is part of a "
+                        "field's name; write 'city' or 'address.city'");
+    }
     if (*at != '$') {
         return; /* json_field() reads the index */
     }

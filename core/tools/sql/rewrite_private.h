@@ -85,7 +85,10 @@ struct rewrite {
     struct scope *scope; /* the names that are visible at this token */
     bool is_changed;
     bool has_collation; /* the query chooses how texts compare */
-    enum err err;       /* the first error */
+    /* It compares two texts in quotes, as the parameters of a correct filter
+     * do: `:p = 'all' or partition = :p`. */
+    bool has_switch;
+    enum err err; /* the first error */
     struct sql_mistake *mistake;
     const char *warning; /* the first one, or NULL */
     const char *text;

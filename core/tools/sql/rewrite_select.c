@@ -539,13 +539,21 @@ static void select_order(struct rewrite *r, const struct term *columns,
     }
 }
 
-/* Whether the query is compound, and its ORDER BY has a call or a field. */
+/* Whether the query is compound, and its ORDER BY has an expression. */
 static bool select_is_matching(const struct rewrite *r, size_t end)
 {
     size_t compound = select_seek(r, r->at, end, select_compounds);
     size_t order = select_seek(r, compound, end, "order");
+    size_t limit = select_seek(r, order, end, "limit");
 
-    return select_seek(r, order, end, "( -> ->>") < end;
+    for (size_t at = order + 2; at < limit;
+         at = select_seek(r, at, limit, ",") + 1) {
+        if (at + 1 < limit &&
+            !rewrite_is(r, at + 1, ", asc desc nulls collate")) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* table: the common table that this query defines, or NULL. It gets the columns

@@ -147,6 +147,7 @@ struct type type_either(struct type a, struct type b)
     struct type type = type_common(a, b);
 
     type.field = a.field != NULL ? a.field : b.field;
+    type.hides_numbers = a.hides_numbers || b.hides_numbers;
     return type;
 }
 

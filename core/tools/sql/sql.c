@@ -451,9 +451,8 @@ static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
             "no leader answers for some partitions, so their lag is NULL and "
             "sums of lag may be too low; see `tidemark cluster status`");
     }
-    /* No query can avoid this warning, so it must not fail those of /sql. */
     if (partition_live_has_markers(sql->partitions) &&
-        str_is_null(sql->options.params)) {
+        !sql->options.skips_notes) {
         sink->warn("lag counts offsets, and transactions use some for their "
                    "markers and aborted records, so fewer records may wait");
     }

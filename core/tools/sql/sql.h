@@ -26,6 +26,7 @@ struct sql_options {
     const struct sql_viewer *viewer; /* borrowed; NULL: all rows are shown */
     /* A JSON object for params.h; borrowed. Null: parameters are NULL. */
     struct str params;
+    bool skips_notes; /* the warnings that no query can avoid */
     /* Only for a remote source. 0: the broker's limit; no limit of rows. */
     int64_t timeout_ms;
     int64_t rows_max; /* the sink gets one more, so that it can tell */

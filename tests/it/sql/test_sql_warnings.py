@@ -116,6 +116,14 @@ def run(folder, *args):
     (f"{RECORDS} value -> 'paid' = 'true' and value -> 'n' != 'null'", 3, None),
     (f"{RECORDS} cast(value ->> 's' as numeric) = 200", 3, None),
 
+    (f"{RECORDS} value ->> '.to' = 'ada'", 0, "a dot at the start"),
+    ("lag where offset >= '1 ' and ('all' = 'all' or partition = 'all')", 1,
+     None),
+    ("(select value < 5 from topic_configs where topic = 't'"
+     " union select 7 order by value < 5)", 2, None),
+    (SORTED.format("avg(value ->> 'day') as m", "") + " where m", 1, YEAR),
+    (SORTED.format("1", "order by coalesce(value -> 'n', 0) limit 5"), 2,
+     AS_TEXT),
     (SORTED.format("1", "and headers ->> '$.n.x' is null"), 2, None),
     (SORTED.format("1", "and '{\"a.b\":1}' ->> '$.a.b' is null"), 2, "a dot"),
     (SORTED.format("1", "order by value -> 'n' desc limit 5"), 2, AS_TEXT),
