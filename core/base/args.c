@@ -44,12 +44,15 @@ void args_guess(struct args_guess *guess, struct str name, struct str meant)
     size_t common = MIN(typed, name.len);
     unsigned limit = typed < 3 ? 2 : typed < 8 ? 3 : 4;
     unsigned distance = str_distance(guess->typed, name, limit);
+    bool is_near = distance < limit && distance < common;
 
-    /* The begin of a name, a plural, another case. */
+    /* The start of a name, a plural, another case. A much shorter name counts
+     * only if no other is near: "lag_histroy" is not "lag". */
     if (common >= 2 && strncasecmp(guess->typed.ptr, name.ptr, common) == 0) {
-        distance = MIN(distance, 1u);
+        distance = MIN(distance, name.len + 2 < typed ? limit : 1U);
+        is_near = true;
     }
-    if (distance < limit && distance < common &&
+    if (is_near &&
         (str_is_null(guess->nearest) || distance < guess->distance)) {
         guess->nearest = meant;
         guess->distance = distance;

@@ -193,7 +193,8 @@ void http_conn_stream(struct http_conn *conn, const char *type,
     conn->keeps_alive = conn->keeps_alive && !conn->is_1_0;
     http_text_open(&text);
     http_write_header(conn, text.out,
-                      &(struct http_answer){.status = 200, .type = type});
+                      &(struct http_answer){
+                          .status = 200, .type = type, .fields = body->fields});
     fputs(conn->is_1_0 ? "\r\n" : "Transfer-Encoding: chunked\r\n\r\n",
           text.out);
     if (conn->is_head) {

@@ -113,6 +113,7 @@ struct http_body {
     /* Asks for one later call of http_conn_give(). Such a body may last for any
      * time, and ends as soon as the client closes its connection. */
     void (*ask)(struct http_body *body);
+    const char *fields; /* as in struct http_answer */
 };
 
 /* An answer with status 200. body: in use until its end(). */

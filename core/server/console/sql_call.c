@@ -84,6 +84,17 @@ static struct login *sql_call_caller(const struct sql_call *call)
 
 /* --- the answer --- */
 
+/* A job may send its warnings twice: early, and at its end. */
+static void sql_call_add_field(struct sql_call *call, struct str field)
+{
+    const char *fields = call->body.fields == NULL ? "" : call->body.fields;
+
+    if (strstr(fields, field.ptr) == NULL) {
+        call->body.fields =
+            arena_printf(&call->arena, "%s%s", fields, field.ptr).ptr;
+    }
+}
+
 /* Takes the whole lines, up to the one that ends the query. */
 static void sql_call_take_lines(struct sql_call *call, struct str piece)
 {
@@ -101,6 +112,8 @@ static void sql_call_take_lines(struct sql_call *call, struct str piece)
                                &text);
         if (status == 0) {
             fwrite(text.ptr, 1, text.len, call->held.out);
+        } else if (status == SQL_CALL_FIELD) {
+            sql_call_add_field(call, text);
         } else {
             sql_call_finish(call, status, text);
         }
@@ -151,7 +164,10 @@ static void sql_call_hold(struct sql_call *call)
         call->asked.is_csv ? "text/csv; charset=utf-8" : "application/json";
 
     if (call->status == 200) {
-        http_conn_answer(conn, 200, type, held);
+        http_conn_send(conn, &(struct http_answer){.status = 200,
+                                                   .type = type,
+                                                   .fields = call->body.fields,
+                                                   .body = held});
         sql_call_free(&call->body);
     } else if (call->status != 0) {
         sql_call_refuse(call, call->status, call->reason);

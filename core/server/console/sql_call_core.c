@@ -181,6 +181,27 @@ enum err sql_call_line(const struct sql_asked *asked, struct str content,
 
 /* --- the answer --- */
 
+/* A warning may quote a record, so a header gets only its printable ASCII. */
+static int sql_call_warn(const struct sql_asked *asked, struct str warning,
+                         struct arena *arena, struct str *text)
+{
+    char *plain = arena_raw(arena, warning.len + 1);
+
+    if (!asked->allows_warnings) {
+        *text = arena_printf(arena, "warning: %.*s" SQL_CALL_ALLOW,
+                             STR_ARG(warning));
+        return 422;
+    }
+    for (size_t i = 0; i < warning.len; i++) {
+        uint8_t byte = (uint8_t)warning.ptr[i];
+
+        plain[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '?');
+    }
+    *text = arena_printf(arena, "Tidemark-Warning: %.*s\r\n",
+                         STR_ARG(str_sub(plain, warning.len)));
+    return SQL_CALL_FIELD;
+}
+
 static int sql_call_take_row(const struct sql_asked *asked,
                              const struct jsontree *row, struct arena *arena,
                              struct str *text)
@@ -198,15 +219,14 @@ static int sql_call_take_row(const struct sql_asked *asked,
         return is_mistake && str_eq(code, str_of(err_name(ERR_INVALID))) ? 400
                                                                          : 503;
     }
-    if (!asked->allows_warnings && str_eq(first->name, STR_LIT("warning"))) {
-        *text = arena_printf(arena, "warning: %.*s" SQL_CALL_ALLOW,
-                             STR_ARG(first->text));
-        return 422;
+    if (str_eq(first->name, STR_LIT("warning"))) {
+        return sql_call_warn(asked, first->text, arena, text);
     }
-    if (!asked->allows_warnings && str_eq(first->name, STR_LIT("stale"))) {
-        *text = STR_LIT("warning: the tables may be out of "
-                        "date; " ADMIN_NO_CONTROLLER SQL_CALL_ALLOW);
-        return 422;
+    if (str_eq(first->name, STR_LIT("stale"))) {
+        return sql_call_warn(
+            asked,
+            STR_LIT("the tables may be out of date; " ADMIN_NO_CONTROLLER),
+            arena, text);
     }
     return str_eq(first->name, STR_LIT("done")) ? 200 : 0;
 }

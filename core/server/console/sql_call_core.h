@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "io/http/http_request.h"
 
-enum { SQL_CALL_QUERY_BYTES_MAX = 1 << 20 };
+enum { SQL_CALL_QUERY_BYTES_MAX = 1 << 20, SQL_CALL_FIELD = 1 };
 
 /* The options in the URL. */
 struct sql_asked {
@@ -27,7 +27,8 @@ MUST_USE enum err sql_call_line(const struct sql_asked *asked,
                                 struct str *line, struct why *why);
 /* Reads a line of the verb's answer, without its newline. Gives 0 if more lines
  * follow, 200 after the last one, or the status of a failure. *text: the next
- * bytes of the body, or the reason of the failure; in the arena. */
+ * bytes of the body, or the reason of the failure; in the arena. After
+ * SQL_CALL_FIELD it is a line for the header, and more lines follow. */
 int sql_call_take(const struct sql_asked *asked, struct str line,
                   struct arena *arena, struct str *text);
 

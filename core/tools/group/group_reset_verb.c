@@ -56,10 +56,11 @@ static void reset_take_as_of(struct reset *reset, const char *text)
 
     if (place_parse(text, now_ms, &place, NULL) || place.kind == PLACE_LAST ||
         place.number < (place.kind == PLACE_OFFSET ? PLACE_TIME_MIN : 0)) {
-        cli_misuse(&reset->cli,
-                   "--as-of: expected a time such as '2026-11-25 02:00' or a "
-                   "duration such as 2h (ago), got \"%s\"",
-                   text);
+        cli_misuse(
+            &reset->cli,
+            "--as-of: expected a time such as '2026-11-25 02:00+01:00' or a "
+            "duration such as 2h (ago), got \"%s\"",
+            text);
     } else if (place.number > now_ms + TIME_CLOCKS_DIFFER_MS) {
         cli_misuse(&reset->cli, "--as-of: \"%s\" " TIME_IS_FUTURE, text);
     }
@@ -83,6 +84,10 @@ static void reset_options(struct reset *reset, bool from_list)
     if (to != NULL &&
         place_parse(to, (int64_t)time(NULL) * 1000, &reset->to, &cli->why)) {
         cli_misuse(cli, "--to: %s", cli->why.text);
+    }
+    if (to != NULL && reset->to.kind == PLACE_TIME &&
+        reset->to.number > cluster_time_now_ms() + TIME_CLOCKS_DIFFER_MS) {
+        print_warning("the time of --to " TIME_IS_FUTURE);
     }
     if (args_has(args, "as-of")) {
         reset_take_as_of(reset, args_value(args, "as-of"));
@@ -308,7 +313,7 @@ static void reset_tell_past(const struct offset_history *history,
 {
     char time[PRINT_TIME_BYTES];
 
-    fprintf(stderr, "note: %s the sample at %s\n",
+    fprintf(stderr, "note: %s the sample at %s, the last one up to that time\n",
             history->topics == NULL ? "the group did not read any topic in"
                                     : "these are the offsets of",
             print_time(history->at_ms, time));
@@ -364,10 +369,11 @@ static enum err reset_plan_past(struct reset *reset, struct why *why)
                                        reset->as_of_ms, why);
 
     if (err == ERR_INVALID && strstr(why->text, "lag_history ") == why->text) {
-        err = why_set(why, err,
-                      "--as-of: %s. Choose a time with samples, or go by the "
-                      "times of the records with --to",
-                      arena_str(history.arena, str_of(why->text)).ptr);
+        err = why_set(
+            why, err,
+            "--as-of: %s. Choose a time with samples; --to would go by the "
+            "times of the records, and skip the backlog of that moment",
+            arena_str(history.arena, str_of(why->text)).ptr);
     }
     if (!err && question.topics_count == 0) {
         err = reset_list_topics(reset, &history, &question, why);

@@ -184,15 +184,37 @@ static void query_warn(const char *text)
 
 /* --- the sink for "format" --- */
 
+/* The warnings that wait, joined: the first line of a warning ends the answer.
+ */
+static struct str query_warnings = {"", 0};
+
+static void query_gather_warning(const char *text)
+{
+    query_warnings =
+        arena_printf(&query_job->arena, "%.*s%s%s", STR_ARG(query_warnings),
+                     query_warnings.len > 0 ? ". Also: " : "", text);
+}
+
+/* False: none was waiting. */
+static bool query_send_warnings(void)
+{
+    bool has_any = query_warnings.len > 0;
+
+    if (has_any) {
+        query_warn(query_warnings.ptr);
+        query_warnings = STR_LIT("");
+    }
+    return has_any;
+}
+
 static ssize_t query_send_part(void *arg, const char *bytes, size_t count)
 {
     struct query *query = arg;
 
     /* After the first MiB, a warning can no longer become a status. */
-    if (query->sql != NULL && !query->has_warned_early &&
-        sql_warning(query->sql)[0] != '\0') {
-        query->has_warned_early = true;
-        query_warn(sql_warning(query->sql));
+    if (query->sql != NULL && !query->has_warned_early) {
+        sql_warn(query->sql, query_gather_warning);
+        query->has_warned_early = query_send_warnings();
     }
     job_send_text(query->job, "body", str_sub(bytes, count));
     return (ssize_t)count;
@@ -311,12 +333,13 @@ static enum err query_run(struct query *query, struct str text,
         options.params = str_is_null(params) ? STR_LIT("{}") : params;
         options.skips_notes = true; /* a warning fails a request of /sql */
         sink = (struct sql_sink){query_format_columns, query_format_row,
-                                 &query->out, query_warn};
+                                 &query->out, query_gather_warning};
     }
     err = sql_open(&options, &query->sql, &mistake->why);
     err = err ? err : sql_run(query->sql, text, &sink, mistake);
     sql_close(query->sql);
     query->sql = NULL;
+    (void)query_send_warnings();
     /* SQLite reports a refusal of the broker like a mistake in the query. */
     if (err == ERR_INVALID && query->last_ask != ERR_NONE) {
         err = query->last_ask == ERR_DENIED ? ERR_DENIED : ERR_CLOSED;

@@ -434,30 +434,29 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     return ERR_NONE;
 }
 
-static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
+void sql_warn(const struct sql *sql, void (*warn)(const char *text))
 {
     struct why note;
 
     if (sql->warning.text[0] != '\0') {
-        sink->warn(sql->warning.text);
+        warn(sql->warning.text);
     }
     for (size_t i = 0; i < TIME_WARNINGS; i++) {
         if (sql->times.warnings[i].text[0] != '\0') {
-            sink->warn(sql->times.warnings[i].text);
+            warn(sql->times.warnings[i].text);
         }
     }
     if (partition_live_take_unknown_lag(sql->partitions)) {
-        sink->warn(
-            "no leader answers for some partitions, so their lag is NULL and "
-            "sums of lag may be too low; see `tidemark cluster status`");
+        warn("no leader answers for some partitions, so their lag is NULL and "
+             "sums of lag may be too low; see `tidemark cluster status`");
     }
     if (partition_live_has_markers(sql->partitions) &&
         !sql->options.skips_notes) {
-        sink->warn("lag counts offsets, and transactions use some for their "
-                   "markers and aborted records, so fewer records may wait");
+        warn("lag counts offsets, and transactions use some for their "
+             "markers and aborted records, so fewer records may wait");
     }
     if (sql->filter != NULL && filter_hides_all(sql->filter, &note)) {
-        sink->warn(note.text);
+        warn(note.text);
     }
 }
 
@@ -487,7 +486,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         is_good = err || sql_step(&query, sink);
         if (is_good && !err && sink->warn) {
             decimal_watch_warn(&sql->watch, &sql->warning);
-            sql_warn(sql, sink);
+            sql_warn(sql, sink->warn);
         }
     }
     if (!is_good) {
@@ -567,16 +566,6 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
         sql_end(sql);
     }
     return err;
-}
-
-const char *sql_warning(const struct sql *sql)
-{
-    const char *text = sql->warning.text;
-
-    for (size_t i = 0; i < TIME_WARNINGS && text[0] == '\0'; i++) {
-        text = sql->times.warnings[i].text;
-    }
-    return text;
 }
 
 bool sql_is_remote(const struct sql *sql)

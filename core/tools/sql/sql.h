@@ -76,8 +76,8 @@ MUST_USE enum err sql_run(struct sql *sql, struct str text,
                           const struct sql_sink *sink,
                           struct sql_mistake *mistake);
 
-/* The warning that the running query has so far; empty: none. */
-const char *sql_warning(const struct sql *sql);
+/* Gives the warnings that the running query has so far. */
+void sql_warn(const struct sql *sql, void (*warn)(const char *text));
 /* Whether a broker runs the queries, and bounds them. */
 bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's

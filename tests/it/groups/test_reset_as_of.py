@@ -132,3 +132,11 @@ def test_a_time_without_samples_is_refused(night):
     assert "is in the future" in refusal(ODD, date(now_ms() + 3_600_000), 2)
     for when in ("first", "yesterday", "1767225600", ""):
         assert "expected a time" in refusal(ODD, when, 2)
+
+
+def test_to_warns_of_a_time_in_the_future(night):
+    for ms, warns in ((now_ms() + 3_600_000, True), (night.then, False)):
+        process = Groups(night.dir()).start(
+            "reset", ODD, "--to", date(ms), "--dry-run"
+        )
+        assert ("in the future" in process.communicate(timeout=100)[1]) == warns

@@ -123,6 +123,9 @@ def test_a_period_that_is_not_covered_warns(start_broker):
 
     assert "lag_history begins at" in warning("at > ago('12h')")
     assert "lag_history begins at" in warning("date(at) = '2026-01-31'")
+    assert 'mean "lag_history"' in ask_sql(
+        folder, "select * from lag_histroy", code=1
+    )
     assert "is in the future" in warning("at > now() + 3600000")
     assert "is in the future" in ask_sql(
         folder, "select sample_at(now() + 3600000)", code=1

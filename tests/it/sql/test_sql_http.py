@@ -322,6 +322,11 @@ def test_a_warning_gets_422_unless_it_is_allowed(shop):
     query = "select count(*) as n from lag having sum(lag) < '1'"
     assert "warnings=allow" in refusal(shop, 422, query)
     assert rows(shop, query, warnings="allow") == [{"n": 1}]
+    two = "select count(*) from lag_history where at > ago('6M')"
+    assert re.search("minutes.*Also: lag_history", refusal(shop, 422, two))
+    for query in two, f"{FLOOD} where ago('6M') limit 3000":
+        text = curl(shop, "-i", "-d", query, url="?warnings=allow")
+        assert len(re.findall("^Tidemark-Warning: .*minutes", text, re.M)) == 1
     # The warning is known before the first MiB is full.
     refusal(shop, 422, f"{FLOOD} where ago('6M') limit 3000")
     assert len(rows(shop, LATE_WARNING, warnings="allow")) == 3000
@@ -444,12 +449,14 @@ def test_the_guide_works_as_printed(tmp_path, start_broker):
         "broker1.example", "localhost"))
     port = re.search(r"HTTP at \S+:(\d+)", reader.broker.log())[1]
     text = text.replace("broker1.example:9644", f"localhost:{port}")
-    add, as_json, as_csv = re.findall(
+    add, allow, as_json, as_csv = re.findall(
         r"^    ((?:tidemark|curl) .*)", text, re.M)
     (tmp_path / "password").write_text(PASSWORD)
     (tmp_path / "lag.sql").write_text("-- all\nselect topic, lag\nfrom lag;\n")
-    reader.run(f"{add} --password-file - < password\n"
-               "tidemark produce orders {}\n"
+    reader.warning = "hint: most consumers.*\nwarning: security.mode.*\n"
+    reader.run(f"{add} --password-file - < password\n{allow}")
+    reader.warning = ""
+    reader.run("tidemark produce orders {}\n"
                "tidemark consume orders --group billing --to end\n"
                "tidemark produce orders {} {}")
 
