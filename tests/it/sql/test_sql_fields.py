@@ -193,7 +193,10 @@ ORDERS = "from records r where topic = 'orders' and timestamp > 0"
      30_000),
     ("value ->> 'country' as k, sum(value ->> 'total')", "5MiB", 20_000),
 ])
-def test_grouping_by_a_field_keeps_no_values(orders, result, memory, expected):
+def test_grouping_by_a_field_keeps_no_values(
+        orders, result, memory, expected, monkeypatch):
+    # ASan would hold freed memory beyond the limit of the process.
+    monkeypatch.setenv("ASAN_OPTIONS", "quarantine_size_mb=1")
     found = rows(orders, f"select {result} {ORDERS} group by k", "--memory",
                  memory)
     assert list(found[-1].values())[1] == expected
