@@ -243,10 +243,17 @@ def answers(node):
         return False
 
 
-def test_a_start_without_any_space_says_so_and_waits(node, volume):
+@pytest.mark.parametrize("has_stray", (False, True))
+def test_a_start_without_any_space_says_so_and_waits(node, volume, has_stray):
+    """After it finds a stray partition, a start also skips schema ids."""
     node.start(**volume.start)
-    for _ in range(100):  # some starts fit into blocks that are there
+    for turn in range(100):  # some starts fit into blocks that are there
         node.kill()
+        if has_stray:
+            (volume.seen / "filler").unlink(missing_ok=True)
+            stray = volume.seen / "data" / "log" / f"stray-{turn}"
+            stray.mkdir()
+            (stray / f"{0:020}.log").write_bytes(batch([b"x"]))
         fill(volume)  # beside a writer it could overfill a made-up volume
         node.spawn(**volume.start)
         until(lambda: "has no space" in node.told() or answers(node)

@@ -179,6 +179,18 @@ static void intake_proposed(struct quorum_proposal *proposal, enum err err,
     item->done(item);
 }
 
+/* Whether a single node cannot start without this command. It skips schema ids
+ * after it has opened its logs. */
+static bool intake_is_for_start(const struct intake *intake,
+                                const struct command *command)
+{
+    const struct controller *controller = intake->controller;
+    bool is_skip =
+        controller->ready != NULL && command->type == COMMAND_CHANGE_REGISTRY;
+
+    return !controller->is_clustered && (!controller->opened || is_skip);
+}
+
 void intake_propose(struct intake *intake, struct intake_item *item,
                     const struct command *command)
 {
@@ -202,8 +214,7 @@ void intake_propose(struct intake *intake, struct intake_item *item,
                                  .done = intake_proposed};
     item->proposal.recurs = command->type == COMMAND_COMMIT_OFFSETS;
     item->proposal.yields = command->type == COMMAND_CHANGE_QUEUES;
-    item->proposal.waits_for_room =
-        !intake->controller->is_clustered && !intake->controller->opened;
+    item->proposal.waits_for_room = intake_is_for_start(intake, command);
     if (item->proposal.vital) {
         intake_make_room(intake);
     }
