@@ -1,4 +1,4 @@
-/* lag_history.c - when samples are taken, and their way to the file.
+/* lag_history.c - when samples are taken, and how they reach the file.
  *
  * A round is a timer, a child, and a job on a disk thread. It begins shortly
  * before a whole step of the wall clock, and its sample gets the time of that
@@ -11,11 +11,11 @@
 #include "server/lag_history/lag_history.h"
 
 #include "base/array.h"
+#include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "cluster/controller/controller.h"
 #include "coordinator/group/member_walk.h"
-#include "base/jsonwrite.h"
 #include "io/loop/child.h"
 #include "server/metrics/activity.h"
 
@@ -26,6 +26,7 @@ enum {
     LAG_CHILD_MS = 30000,
     LAG_DRIFT_MS = 2000,      /* of the wall clock; more is a jump */
     LAG_FAILURES_TO_WARN = 2, /* an election or a stop can fail one round */
+    LAG_QUIET_TO_SLEEP = 2,   /* rounds that begin after the last activity */
 };
 
 /* The finished rebalances that are not stored yet. */
@@ -53,7 +54,7 @@ struct lag_history {
     struct lag_history_options options;
     struct env *env;
     char *path;
-    struct lag_db db; /* the jobs'; they have one key */
+    struct lag_db db; /* only the jobs use it, one at a time */
     struct env_timer timer;
     int64_t step_ms; /* for which the last round was meant; 0: none */
     struct lag_round round;
@@ -62,8 +63,7 @@ struct lag_history {
     int failures;            /* of rounds in a row */
     struct why failure;      /* of the last round; empty: it had none */
 
-    /* The wall clock less the monotonic one: at the start, and when it slept.
-     */
+    /* Wall time minus monotonic time: at the start, and at the last sleep. */
     int64_t opened_clock_ms;
     int64_t sleep_clock_ms;
 
@@ -112,7 +112,7 @@ static int64_t lag_steady_ms(const struct lag_history *history,
 }
 
 /* A round that is a little overdue begins at once. A late sample gets the step
- * behind its own, so a slow broker still has a sample for each step. */
+ * after its own, so a slow broker still has a sample for each step. */
 static void lag_set_timer(struct lag_history *history)
 {
     int64_t every_ms = history->options.every_ms;
@@ -229,7 +229,7 @@ static void lag_plan_next(struct lag_history *history)
     history->is_asleep = !round->err && !str_is_null(round->update.sample) &&
                          !round->update.has_changes &&
                          !round->update.has_excess &&
-                         history->quiet_rounds >= 2 &&
+                         history->quiet_rounds >= LAG_QUIET_TO_SLEEP &&
                          !controller_is_clustered(history->options.controller);
     history->sleep_clock_ms = lag_clock_ms(history);
     if (!history->is_asleep) {
@@ -379,7 +379,8 @@ static void lag_begin_round(struct env_timer *timer)
     struct lag_round *round = &history->round;
 
     history->has_round = true;
-    history->quiet_rounds = MIN(history->quiet_rounds + 1, 2);
+    history->quiet_rounds =
+        MIN(history->quiet_rounds + 1, (int)LAG_QUIET_TO_SLEEP);
     lag_await_activity(history);
     writer_init(&round->output, &round->arena, 4096);
     if (history->had_groups) {
