@@ -24,7 +24,7 @@ static const double plan_equal[] = {1, 0.1, 1e-6, 1e-3};
 static const double plan_bound = 0.2;
 static const double plan_cost_none = 1e40; /* of a plan that only explains */
 
-static char plan_letter(unsigned char op)
+char records_plan_letter(unsigned char op)
 {
     switch (op) {
     case SQLITE_INDEX_CONSTRAINT_EQ:
@@ -64,7 +64,7 @@ static bool plan_is_constant(sqlite3_index_info *info, int at)
 static void plan_condition(struct plan *plan, sqlite3_index_info *info, int at)
 {
     int column = info->aConstraint[at].iColumn;
-    char letter = plan_letter(info->aConstraint[at].op);
+    char letter = records_plan_letter(info->aConstraint[at].op);
     bool is_topic = column == RECORDS_TOPIC;
 
     if (column < 0 || column > RECORDS_TIMESTAMP || letter == '\0' ||

@@ -46,4 +46,7 @@ MUST_USE enum err records_plan_read(int number, const char *text,
                                     sqlite3_value **values,
                                     struct records_query *out, struct why *why);
 
+/* The letter for one of SQLite's comparisons, or '\0' if plans have none. */
+char records_plan_letter(unsigned char op);
+
 #endif

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/permit.h"
+#include "tools/sql/records_plan.h"
 
 #include <math.h>
 #include <sqlite3.h>
@@ -51,7 +52,7 @@ static char time_letter(const struct time_table *type, sqlite3_index_info *info,
                         int at)
 {
     int column = info->aConstraint[at].iColumn;
-    int op = info->aConstraint[at].op;
+    unsigned char op = info->aConstraint[at].op;
 
     if (column > 0 && column <= type->names_count) {
         return op == SQLITE_INDEX_CONSTRAINT_EQ &&
@@ -59,21 +60,10 @@ static char time_letter(const struct time_table *type, sqlite3_index_info *info,
                    ? (char)('0' + column - 1)
                    : '\0';
     }
-    switch (column == 0 ? op : 0) {
-    case SQLITE_INDEX_CONSTRAINT_EQ:
-    case SQLITE_INDEX_CONSTRAINT_IS:
-        return '=';
-    case SQLITE_INDEX_CONSTRAINT_LT:
-        return '<';
-    case SQLITE_INDEX_CONSTRAINT_GT:
-        return '>';
-    case SQLITE_INDEX_CONSTRAINT_LE:
-        return '[';
-    case SQLITE_INDEX_CONSTRAINT_GE:
-        return ']';
-    default:
+    if (column != 0) {
         return '\0';
     }
+    return records_plan_letter(op);
 }
 
 static bool time_is_ordered(const struct time_table *type,
