@@ -27,6 +27,21 @@ enum err disk_rename(struct disk *disk, const char *from, const char *to,
     return disk->ops->rename(disk, from, to, why);
 }
 
+enum err disk_set_aside(struct disk *disk, const char *path, struct why *why)
+{
+    char *aside = mem_printf("%s.damaged", path);
+    enum err err = disk_rename(disk, path, aside, why);
+
+    if (err == ERR_NONE) {
+        err = why_set(
+            why, ERR_DAMAGED,
+            "\"%s\" was damaged, and is now \"%s\"; a new file takes its place",
+            path, aside);
+    }
+    mem_free(aside);
+    return err;
+}
+
 enum err disk_remove(struct disk *disk, const char *path, struct why *why)
 {
     return disk->ops->remove(disk, path, why);

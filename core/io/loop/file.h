@@ -147,6 +147,10 @@ MUST_USE enum err file_stat(struct file *file, struct file_info *out,
 /* Replaces to, atomically. The folder still wants disk_sync_folder(). */
 MUST_USE enum err disk_rename(struct disk *disk, const char *from,
                               const char *to, struct why *why);
+/* Renames a damaged file to PATH.damaged, so that a new one can take its place.
+ * Always an error: ERR_DAMAGED, which says so, or that of disk_rename(). */
+MUST_USE enum err disk_set_aside(struct disk *disk, const char *path,
+                                 struct why *why);
 /* Of a file. One that is open lives until it is closed. */
 MUST_USE enum err disk_remove(struct disk *disk, const char *path,
                               struct why *why);

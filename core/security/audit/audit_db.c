@@ -71,25 +71,13 @@ void audit_db_close(struct audit_db *db)
 /* Closes the file, which also rolls back; the next call opens it again. */
 static enum err audit_db_fail(struct audit_db *db, int rc, struct why *why)
 {
-    char *aside;
-    enum err err;
-
     audit_db_close(db);
     if (rc != SQLITE_CORRUPT && rc != SQLITE_NOTADB) {
         return why_set(why, rc == SQLITE_FULL ? ERR_FULL : ERR_DISK,
                        "could not use \"%s\": %s", db->path,
                        sqlite3_errstr(rc));
     }
-    aside = mem_printf("%s.damaged", db->path);
-    err = disk_rename(disk_real(), db->path, aside, why);
-    if (err == ERR_NONE) {
-        err = why_set(
-            why, ERR_DAMAGED,
-            "\"%s\" was damaged, and is now \"%s\"; a new file takes its place",
-            db->path, aside);
-    }
-    mem_free(aside);
-    return err;
+    return disk_set_aside(disk_real(), db->path, why);
 }
 
 static int audit_count_bytes(struct audit_db *db)

@@ -115,9 +115,6 @@ void lag_db_close(struct lag_db *db)
  * statements are fixed, so SQLITE_ERROR means that the schema is damaged. */
 static enum err lag_db_fail(struct lag_db *db, int rc, struct why *why)
 {
-    char *aside;
-    enum err err;
-
     lag_db_disconnect(db);
     if (rc != SQLITE_CORRUPT && rc != SQLITE_NOTADB && rc != SQLITE_ERROR &&
         rc != SQLITE_CONSTRAINT) {
@@ -126,16 +123,7 @@ static enum err lag_db_fail(struct lag_db *db, int rc, struct why *why)
                        sqlite3_errstr(rc));
     }
     lag_db_forget(db);
-    aside = mem_printf("%s.damaged", db->path);
-    err = disk_rename(disk_real(), db->path, aside, why);
-    if (err == ERR_NONE) {
-        err = why_set(
-            why, ERR_DAMAGED,
-            "\"%s\" was damaged, and is now \"%s\"; a new file takes its place",
-            db->path, aside);
-    }
-    mem_free(aside);
-    return err;
+    return disk_set_aside(disk_real(), db->path, why);
 }
 
 /* Whether the file is there. Notices that somebody has deleted or replaced it.
