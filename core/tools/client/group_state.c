@@ -79,6 +79,7 @@ void group_topics_fini(struct group_topics *topics)
     map_fini(&topics->ends);
     map_fini(&topics->firsts);
     map_fini(&topics->records_ends);
+    map_fini(&topics->markers_ends);
     arena_reset(&topics->arena);
 }
 
@@ -704,32 +705,48 @@ enum err group_state_ask(struct client *client, struct str group,
     return query.err;
 }
 
-bool group_state_counts_markers(struct client *client,
-                                const struct group_state *state,
-                                struct arena *arena)
+static bool group_has_unread_marker(const struct group_topics *topics,
+                                    const struct group_state *state)
 {
-    struct group_query query = {.state = *state};
-    struct group_topics topics = {0};
-    struct group_batch batch = {.client = client,
-                                .arena = arena,
-                                .topics = &topics,
-                                .groups =
-                                    &(struct group_finds){.query = &query},
-                                .count = 1};
-    bool is_known =
-        !group_ask_place(&batch, PLACE_MARKERS_END, &topics.ends, NULL);
-    bool is_found = false;
-
-    for (size_t i = 0; is_known && i < state->partitions_count; i++) {
+    for (size_t i = 0; i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
         const int64_t *end = group_needs(part, PLACE_MARKERS_END)
-                                 ? group_offset(&topics.ends, part)
+                                 ? group_offset(&topics->markers_ends, part)
                                  : NULL;
 
-        is_found |=
-            end != NULL && *end > part->records_end - group_partition_lag(part);
+        if (end != NULL &&
+            *end > part->records_end - group_partition_lag(part)) {
+            return true;
+        }
     }
-    group_topics_fini(&topics);
+    return false;
+}
+
+bool group_state_counts_markers(struct client *client,
+                                struct group_query *queries, size_t count,
+                                struct group_topics *topics,
+                                struct arena *arena)
+{
+    struct group_batch batch = {
+        .client = client,
+        .arena = arena,
+        .topics = topics,
+        .groups = arena_array(arena, count, sizeof(*batch.groups))};
+    bool is_found = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!queries[i].err) {
+            batch.groups[batch.count++].query = &queries[i];
+        }
+    }
+    if (group_ask_place(&batch, PLACE_MARKERS_END, &topics->markers_ends,
+                        NULL)) {
+        return false;
+    }
+    for (size_t i = 0; !is_found && i < batch.count; i++) {
+        is_found =
+            group_has_unread_marker(topics, &batch.groups[i].query->state);
+    }
     return is_found;
 }
 

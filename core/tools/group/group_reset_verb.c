@@ -222,6 +222,54 @@ static enum err reset_ask(struct reset *reset,
                : reset_choose_partition(reset, *out, why);
 }
 
+/* Asks with a change of its own, so that the group does not become a part of
+ * the reset. */
+static enum err reset_probe(struct reset *reset,
+                            const struct group_question *question,
+                            struct arena *arena, struct group_changed **out,
+                            struct why *why)
+{
+    struct group_change probe = {.cli = &reset->cli, .arena = arena};
+
+    return group_change_ask(&probe, question, out, why);
+}
+
+/* Without --topic, only partitions with an offset move, as with Kafka's tool.
+ * The others would keep their lag without a word. */
+static void reset_tell_left_out(struct reset *reset,
+                                const struct group_changed *group)
+{
+    struct group_question question = reset_question(reset);
+    struct arena *arena = reset->change.arena;
+    const struct group_offset *example = NULL;
+    struct group_changed *whole;
+    struct str *names = NULL;
+    int64_t count = 0;
+
+    for (const struct group_offset *o = group->offsets; o; o = o->next) {
+        if (o->next == NULL || !str_eq(o->topic, o->next->topic)) {
+            *ARRAY_PUSH_LEAN(arena, names, question.topics_count) = o->topic;
+        }
+    }
+    question.topics = names;
+    if (reset_probe(reset, &question, arena, &whole, &(struct why){""})) {
+        return;
+    }
+    for (const struct group_offset *o = whole->offsets; o; o = o->next) {
+        if (o->committed < 0 && o->end > o->first && count++ == 0) {
+            example = o;
+        }
+    }
+    if (example != NULL) {
+        fprintf(stderr,
+                "note: the reset leaves out %" PRId64 " partition%s with "
+                "records but no committed offset, such as \"%.*s-%" PRId32
+                "\"; --topic resets all partitions of a topic\n",
+                count, count == 1 ? "" : "s", STR_ARG(example->topic),
+                example->partition);
+    }
+}
+
 /* --to and --shift */
 static enum err reset_plan(struct reset *reset, struct why *why)
 {
@@ -234,20 +282,12 @@ static enum err reset_plan(struct reset *reset, struct why *why)
         question.time_ms = reset->to.number; /* below 0: nothing to search */
     }
     err = reset_ask(reset, &question, &group, why);
-    return err ? err : reset_choose(reset, group, why);
-}
-
-/* Asks with a change of its own, so that the group does not become a part of
- * the reset. */
-static enum err reset_probe(struct reset *reset, struct str name,
-                            struct arena *arena, struct group_changed **out,
-                            struct why *why)
-{
-    struct group_change probe = {.cli = &reset->cli, .arena = arena};
-
-    return group_change_ask(
-        &probe, &(struct group_question){.group = name, .time_ms = -1}, out,
-        why);
+    err = err ? err : reset_choose(reset, group, why);
+    if (!err && args_has(reset->cli.args, "to") && question.topics_count == 0 &&
+        reset->partition < 0) {
+        reset_tell_left_out(reset, group);
+    }
+    return err;
 }
 
 /* Names the topics that the group read then, or has offsets in now. */
@@ -259,7 +299,7 @@ static enum err reset_list_topics(struct reset *reset,
     struct arena *arena = reset->change.arena;
     struct str *names = NULL;
     struct group_changed *now;
-    enum err err = reset_probe(reset, reset->group, arena, &now, why);
+    enum err err = reset_probe(reset, question, arena, &now, why);
 
     for (const struct past_topic *t = history->topics; t; t = t->next) {
         if (t->fate == TOPIC_WAS_DELETED) {
@@ -457,7 +497,9 @@ static enum err reset_has_group(void *arg, struct str name, bool *exists,
 {
     struct arena arena = {0};
     struct group_changed *group;
-    enum err err = reset_probe(arg, name, &arena, &group, why);
+    enum err err =
+        reset_probe(arg, &(struct group_question){.group = name, .time_ms = -1},
+                    &arena, &group, why);
 
     *exists = !err && group->exists;
     arena_reset(&arena);

@@ -18,6 +18,10 @@ enum { GROUP_BATCH_MAX = 500 };
 /* Kafka's member epoch for a static member that has closed. */
 enum { GROUP_EPOCH_CLOSED = -2 };
 
+static const char group_markers_note[] =
+    "LAG counts offsets, and transactions use some for their markers and "
+    "aborted records, so fewer records may wait";
+
 struct group_row {
     struct list_groups_response_listed_group listed;
     int32_t node;    /* the broker that has listed it */
@@ -29,6 +33,7 @@ struct group_row {
 struct group_list {
     struct group_row *groups;
     size_t count;
+    bool has_markers; /* the lag of a group counts some */
 };
 
 static int group_verb_compare(const void *a, const void *b)
@@ -127,10 +132,11 @@ static bool group_verb_is_own_error(enum err err)
 /* Fills the members and the lag of groups that one broker has listed. The
  * result is an error of the cluster. */
 static enum err group_verb_sum_batch(struct client *client,
-                                     struct group_row *rows, size_t count,
-                                     struct group_topics *topics,
+                                     struct group_list *list, size_t first,
+                                     size_t count, struct group_topics *topics,
                                      struct why *why)
 {
+    struct group_row *rows = &list->groups[first];
     struct arena arena = {0};
     struct group_query *queries = arena_array(&arena, count, sizeof(*queries));
     enum err err = ERR_NONE;
@@ -139,6 +145,9 @@ static enum err group_verb_sum_batch(struct client *client,
         queries[i].name = rows[i].listed.group_id;
     }
     group_state_ask_many(client, queries, count, topics, &arena);
+    list->has_markers =
+        list->has_markers ||
+        group_state_counts_markers(client, queries, count, topics, &arena);
     for (size_t i = 0; !err && i < count; i++) {
         struct group_query *it = &queries[i];
         struct arena scratch = {0};
@@ -173,8 +182,8 @@ static void group_verb_sum(struct client *client, struct group_list *list)
                list->groups[end].node == list->groups[first].node) {
             end++;
         }
-        err = group_verb_sum_batch(client, &list->groups[first], end - first,
-                                   &topics, &why);
+        err = group_verb_sum_batch(client, list, first, end - first, &topics,
+                                   &why);
     }
     if (err) {
         (void)why_wrap(&why, err, "members and lag are incomplete");
@@ -224,6 +233,10 @@ static void group_verb_list_table(const struct group_list *list,
         print_table_add(&table, cells);
     }
     print_table_out(&table, stdout);
+    if (list->has_markers) {
+        fflush(stdout);
+        fprintf(stderr, "note: %s\n", group_markers_note);
+    }
 }
 
 int group_verb_list(const struct args *args)
@@ -608,9 +621,10 @@ int group_verb_describe(const struct args *args)
             group_verb_json(&state);
         } else {
             group_verb_table(&state, &arena);
-            if (group_state_counts_markers(cli.client, &state, &arena)) {
-                puts("LAG counts offsets, and transactions use some for their "
-                     "markers and aborted records, so fewer records may wait");
+            if (group_state_counts_markers(
+                    cli.client, &(struct group_query){.state = state}, 1,
+                    &topics, &arena)) {
+                puts(group_markers_note);
             }
         }
         group_topics_fini(&topics);

@@ -6,7 +6,7 @@ import pytest
 
 import calls
 from clients import CONFLUENT, Member
-from commands import Groups
+from commands import Groups, command
 from group_calls import beat, delete_groups, leave, reads, settle
 from launcher import AGELESS, FOLDERS, serving
 from records import batch
@@ -212,3 +212,19 @@ def test_a_running_group_loses_a_topic_that_it_does_not_read(start_broker):
         assert groups.history("g") == [("delete", "client", 0, 3, None)]
         assert groups.change("undo", "g") == {("g", 0): (None, 3)}
         assert calls.committed(raw, "g") == both
+
+
+def test_a_reset_tells_of_partitions_that_it_leaves_out(raw, groups, read):
+    def said(*how):
+        return command("group", "reset", read, *how, "--dry-run", "--data",
+                       groups.folder).stderr
+
+    assert said("--to", "end") == ""
+    calls.append(raw, read, batch([b"x"]), partition=1)
+    assert said("--to", "end") == (
+        "note: the reset leaves out 1 partition with records but no committed "
+        f'offset, such as "{read}-1"; --topic resets all partitions of a '
+        "topic\n")
+    for how in (("--to", "end", "--topic", read), ("--shift", "1"),
+                ("--to", "end", "--partition", "0")):
+        assert said(*how) == ""

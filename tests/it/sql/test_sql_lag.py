@@ -5,7 +5,7 @@ import time
 import pytest
 
 from calls import append, commit, create
-from commands import Cli, Groups, doctor
+from commands import Cli, Groups, command, doctor
 from consumers import assignment
 from group_calls import join, sync, to_join
 from http_clients import LISTENER, Pages, value
@@ -113,7 +113,7 @@ def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
         ("assigns", 0): (4, 3), ("stopped", 0): (4, 3)}
 
 
-def test_describe_and_sql_tell_when_lag_counts_markers(start_broker):
+def test_commands_and_sql_tell_when_lag_counts_markers(start_broker):
     broker = start_broker()
     cli = Cli(broker.bootstrap)
     with (Connection(broker.bootstrap) as raw,
@@ -125,8 +125,10 @@ def test_describe_and_sql_tell_when_lag_counts_markers(start_broker):
             producer.commit()
         producer.await_markers()
         append(raw, "t", batch([b"x"]))
-        for group, offset in (("before", 0), ("after", 6)):
+        for group, offset, warns in (("after", 6, False), ("before", 0, True)):
             assert commit(raw, group, "t", offset) == 0
+            listed = command("group", "list", "--server", broker.bootstrap)
+            assert ("markers" in listed.stderr) == warns
     assert "markers" in cli.lines("group", "describe", "before")[-1]
     assert "markers" not in cli.run("group", "describe", "after")
     for column, group, warns in (("lag", "before", True),
