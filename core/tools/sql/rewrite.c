@@ -125,22 +125,24 @@ static char *rewrite_append(char *at, struct str text)
     return text.len == 0 ? at : mempcpy(at, text.ptr, text.len);
 }
 
-/* The query with its insertions. */
-static struct str rewrite_join(const struct rewrite *r)
+/* The text from `copied` to the end of the token before `end`, with the
+ * insertions of the tokens from `first` on. */
+static struct str rewrite_join(const struct rewrite *r, const char *copied,
+                               size_t first, size_t end)
 {
-    const char *copied = r->text;
-    size_t bytes = strlen(r->text);
+    struct str final = r->tokens[end - 1].token.text;
+    size_t bytes = (size_t)(final.ptr + final.len - copied);
     char *text;
     char *at;
 
-    for (size_t i = 0; i < r->count; i++) {
+    for (size_t i = first; i < end; i++) {
         const struct rewrite_token *it = &r->tokens[i];
 
         bytes += str_of(it->alias).len + str_of(it->before).len +
                  str_of(it->instead).len + str_of(it->after).len;
     }
     at = text = arena_alloc(r->arena, bytes + 1);
-    for (size_t i = 0; i < r->count; i++) {
+    for (size_t i = first; i < end; i++) {
         struct str token = r->tokens[i].token.text;
 
         at = rewrite_append(at, str_sub(copied, (size_t)(token.ptr - copied)));
@@ -153,6 +155,12 @@ static struct str rewrite_join(const struct rewrite *r)
         copied = token.ptr + token.len;
     }
     return str_sub(text, (size_t)(at - text));
+}
+
+struct str rewrite_text(const struct rewrite *r, const struct term *term)
+{
+    return rewrite_join(r, r->tokens[term->first].token.text.ptr, term->first,
+                        term->last + 1);
 }
 
 enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
@@ -175,7 +183,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     if (rewrite_is(&r, r.at, "select with values")) {
         column = select_read(&r, r.count);
     }
-    out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
+    out->text = r.is_changed ? rewrite_join(&r, r.text, 0, r.count) : STR_NULL;
     out->warning = r.warning == NULL ? "" : r.warning;
     out->watch = r.watch;
     out->fields = r.fields;

@@ -228,7 +228,7 @@ static bool expr_has_collation(const struct rewrite *r, const struct term *term)
 }
 
 /* Reads from after IN. */
-static void expr_in(struct rewrite *r, struct term *left)
+static void expr_in(struct rewrite *r, struct term *left, bool is_negated)
 {
     size_t first = r->at;
     struct term *set;
@@ -255,6 +255,9 @@ static void expr_in(struct rewrite *r, struct term *left)
             set->is_query ? "select * from (" : "select * from (values ", ")");
     }
     type_compare_in(r, left, set);
+    if (!is_negated) {
+        days_compare_in(r, left, set);
+    }
 }
 
 /* Reads from after an operator of LEVEL_EQUAL. */
@@ -269,7 +272,7 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         return;
     }
     if (token_is(sign, "in")) {
-        expr_in(r, left);
+        expr_in(r, left, is_negated);
         return;
     }
     while (token_is(sign, "is") && rewrite_take(r, "not distinct from")) {
@@ -291,7 +294,7 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
     }
     type_compare(r, left, token_is(sign, "between"));
     if (!is_negated && token_is(sign, "= == between")) {
-        type_bound_days(r, left, true);
+        days_compare(r, left, sign);
     }
 }
 
@@ -315,9 +318,7 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
     } else if (level == LEVEL_ORDER) {
         left->next = expr_above(r, level);
         type_compare(r, left, true);
-        if (token_is(sign, "> >=")) {
-            type_bound_days(r, left, false);
-        }
+        days_compare(r, left, sign);
     } else if (level >= LEVEL_SUM) {
         struct term *right = expr_above(r, level);
 

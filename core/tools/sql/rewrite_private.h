@@ -26,6 +26,8 @@ enum type_kind {
     TYPE_MISTAKEN, /* meant as a date, but not one: date() - 1 */
 };
 
+enum { TYPE_DATE_WIDTH = 10, TYPE_DATETIME_WIDTH = 19 };
+
 /* The known facts about the values of an expression. */
 struct type {
     enum type_kind kind;
@@ -63,6 +65,7 @@ struct term {
     bool is_watched;    /* by warn_if_unlike() */
     bool is_query;      /* a query in parentheses */
     struct term *items; /* the columns of that query, or a row's expressions */
+    const struct term *expression; /* of a result; otherwise NULL */
     struct term *next;
 };
 
@@ -115,6 +118,8 @@ size_t rewrite_skip(const struct rewrite *r, size_t at);
 /* Inserts text around the expression, outside of earlier insertions. */
 void rewrite_wrap(struct rewrite *r, const struct term *term,
                   const char *before, const char *after);
+/* The text of the expression, with the insertions so far. */
+struct str rewrite_text(const struct rewrite *r, const struct term *term);
 /* Replaces the token at this position. */
 void rewrite_replace(struct rewrite *r, size_t at, const char *text);
 /* Fails the query at this token, unless it has failed before. */
@@ -138,6 +143,9 @@ struct type select_find(const struct rewrite *r, struct str table,
 /* The same for term.record. */
 enum records_column select_find_record(const struct rewrite *r,
                                        struct str table, struct str name);
+/* The expression of the current SELECT's result with this name. NULL: there is
+ * none, or a column has the name. */
+const struct term *select_find_alias(const struct rewrite *r, struct str name);
 /* Whether a result of the current SELECT has this name. */
 bool select_has_result(const struct rewrite *r, struct str name);
 
@@ -205,6 +213,15 @@ void json_rewrite_call(struct rewrite *r, struct token function,
 void json_rewrite_count(struct rewrite *r, size_t first, size_t where,
                         size_t group, size_t end);
 
+/* ---- rewrite_days.c ---- */
+
+/* Call these right after a comparison was read and its types were compared.
+ * left: followed by its other operands. sign: = == < <= > >= or BETWEEN. */
+void days_compare(struct rewrite *r, const struct term *left,
+                  struct token sign);
+void days_compare_in(struct rewrite *r, const struct term *left,
+                     const struct term *set);
+
 /* ---- rewrite_times.c ---- */
 
 /* table: in lower case.
@@ -223,9 +240,6 @@ struct type type_of_cast(struct type from, struct token to);
 /* Makes the expressions of the list comparable with each other.
  * is_ordered: by <, > or the like, and not only for equality. */
 void type_compare(struct rewrite *r, struct term *operands, bool is_ordered);
-/* For `date(at)` and the dates that it is at least, and perhaps at most: adds
- * that as a condition on `at`, which a history needs to know its period. */
-void type_bound_days(struct rewrite *r, const struct term *day, bool has_end);
 /* type_compare() for `left IN set`; set: parentheses, or the name of a table.
  */
 void type_compare_in(struct rewrite *r, struct term *left, struct term *set);

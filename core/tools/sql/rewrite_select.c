@@ -79,6 +79,16 @@ enum records_column select_find_record(const struct rewrite *r,
     return found == NULL ? 0 : found->record;
 }
 
+const struct term *select_find_alias(const struct rewrite *r, struct str name)
+{
+    const struct term *found =
+        r->scope == NULL || select_column(r->scope->columns, STR_NULL, name)
+            ? NULL
+            : select_column(r->scope->results, STR_NULL, name);
+
+    return found == NULL ? NULL : found->expression;
+}
+
 bool select_has_result(const struct rewrite *r, struct str name)
 {
     return select_column(r->scope->results, STR_NULL, name) != NULL;
@@ -396,6 +406,7 @@ static struct term **select_result(struct rewrite *r, struct term **last,
     struct str name = select_alias(r, end);
     struct str first = rewrite_token(r, term->first).text;
     struct str final = rewrite_token(r, term->last).text;
+    struct term **next;
 
     if (!str_is_null(name)) {
         /* An alias such as `at as n` or `max(at) as ms` asks for the number. */
@@ -411,7 +422,9 @@ static struct term **select_result(struct rewrite *r, struct term **last,
             select_keep_name(r, end, name);
         }
     }
-    return select_add(r, last, name, term->type);
+    next = select_add(r, last, name, term->type);
+    (*last)->expression = term;
+    return next;
 }
 
 static struct term *select_results(struct rewrite *r, size_t end)

@@ -10,7 +10,7 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 
-enum { TYPE_SECOND_MS = 1000, TYPE_DATE_WIDTH = 10, TYPE_DATETIME_WIDTH = 19 };
+enum { TYPE_SECOND_MS = 1000 };
 
 static const char type_use_a_date[] =
     "SQLite does not read this as a time; " TIME_REMEDY;
@@ -69,7 +69,8 @@ struct type type_of_column(const char *table, const char *name,
         /* The computed columns of a view have no declared type. */
         bool is_number = declared != NULL
                              ? sqlite3_stricmp(declared, "integer") == 0
-                             : sqlite3_strglob("*_ms", name) == 0;
+                             : sqlite3_strglob("*_ms", name) == 0 ||
+                                   strcmp(name, "partition") == 0;
         bool is_config = !is_number && type_is_config(table, name);
 
         return (struct type){.kind = is_number ? TYPE_NUMBER : TYPE_UNKNOWN,
@@ -429,63 +430,6 @@ void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
             type_apply(r, at, to, is_ordered);
         }
     }
-}
-
-/* The text of the tokens, without insertions. */
-static struct str type_text(const struct rewrite *r, size_t first, size_t last)
-{
-    const char *begin = rewrite_token(r, first).text.ptr;
-    struct str end = rewrite_token(r, last).text;
-
-    return str_sub(begin, (size_t)(end.ptr + end.len - begin));
-}
-
-/* '2026-01-31', or date('now', '-1 day') */
-static bool type_is_constant_day(const struct rewrite *r,
-                                 const struct term *term)
-{
-    size_t at = term->first;
-
-    while (at <= term->last && (rewrite_token(r, at).kind == TOKEN_STRING ||
-                                rewrite_is(r, at, "date ( , )"))) {
-        at++;
-    }
-    return at > term->last && term->type.kind == TYPE_DATE &&
-           term->type.width == TYPE_DATE_WIDTH;
-}
-
-void type_bound_days(struct rewrite *r, const struct term *day, bool has_end)
-{
-    const struct term *from = day->next;
-    const struct term *to = from->next != NULL ? from->next : from;
-    bool has_table =
-        day->last == day->first + 5 && rewrite_is(r, day->last - 2, ".");
-    struct str table =
-        has_table ? token_value(rewrite_token(r, day->first + 2), r->arena)
-                  : STR_NULL;
-    struct str at;
-    struct str end = STR_LIT("");
-
-    if (!rewrite_is(r, day->first, "date") ||
-        !rewrite_is(r, day->last - 1, "at") ||
-        (day->last != day->first + 3 && !has_table) ||
-        day->type.kind != TYPE_STAMP ||
-        !select_find(r, table, STR_LIT("at")).is_column ||
-        !type_is_constant_day(r, from) || !type_is_constant_day(r, to)) {
-        return;
-    }
-    at = type_text(r, day->first + 2, day->last - 1);
-    if (has_end) {
-        end = arena_printf(
-            r->arena, " and %.*s < time_number(%.*s, 1, 0) + 86400000",
-            STR_ARG(at), STR_ARG(type_text(r, to->first, to->last)));
-    }
-    rewrite_wrap(
-        r, &(struct term){.first = day->first, .last = to->last}, "(",
-        arena_printf(r->arena, " and %.*s >= time_number(%.*s, 1, 0)%s)",
-                     STR_ARG(at),
-                     STR_ARG(type_text(r, from->first, from->last)), end.ptr)
-            .ptr);
 }
 
 void type_compare_in(struct rewrite *r, struct term *left, struct term *set)

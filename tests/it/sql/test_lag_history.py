@@ -1,17 +1,19 @@
 """The table `lag_history` on one broker: samples, restarts, gaps and damage."""
 
+import contextlib
 import pathlib
 import sqlite3
 import time
 
 import pytest
+from crc32c import crc32c
 
 from calls import append, ask, commit, committed, create, verb
 from commands import Groups
 from group_calls import leave, settle
 from lag_samples import QUICK, now_ms, query, sampled
 from launcher import switches
-from records import batch
+from records import batch, zigzag
 from secure import BOSS, running
 from sql_command import ask as ask_sql
 from waiting import until
@@ -148,6 +150,69 @@ def test_a_period_that_is_not_covered_warns(start_broker):
         "at = (select max(at) from lag_history)",
     ):
         assert warning(condition) == "", condition
+
+
+DAY_MS = 86_400_000
+# A condition on numbered days, the warning that it deserves, and its samples.
+DAYS = [
+    ("date(at) = {1}", "begins at", 0),
+    ("{1} = date(\"at\")", "begins at", 0),
+    ("date(h.at) in ({2}, {1})", "begins at", 24),
+    ("day = {1}", "begins at", 0),
+    ("date(at) <= {1}", "no sample in", 0),
+    ("date(at) = date(ago('9000d'))", "begins at", 0),
+    ("date(at) = date(ago('1d'))", "between", 0),
+    ("date(at) = current_date", "between", 0),
+    ("date(at) = {3}", None, 24),
+    ("day in ({3}, {2})", None, 48),
+    ("date(at) between {2} and {3}", None, 48),
+    ("date(at) > {1} and date(at) < {4}", None, 48),
+    ("{1} < date(at) and {3} >= date(at)", None, 48),
+    ("date(at) >= {2} and date(at) <= {4}", "between", 69),
+    ("date(at) > {4} and at < {6}", None, 24),
+    ("not date(at) < {5} and at < {6}", "between", 24),
+    ("day not in ({3}) and at < {4}", None, 24),
+]
+
+
+def move_samples(folder, begin):
+    """Leaves hourly samples of four days, with a gap in the third."""
+    hour = 3_600_000
+    with contextlib.closing(sqlite3.connect(f"{folder}/history.db")) as db:
+        [(group, change)] = db.execute(
+            "select group_hash, change from changes order by rowid desc limit 1"
+        )
+        db.executescript("delete from changes; delete from periods")
+        for number, hours in enumerate([(0, 58), (62, 96)], 1):
+            first, last = (begin + at * hour for at in hours)
+            moved = zigzag(first) + change[len(zigzag(first)) : -4]
+            db.execute(
+                "insert into periods values (?, ?, ?, ?)",
+                (number, first, last, hour),
+            )
+            db.execute(
+                "insert into changes values (?, ?, ?)",
+                (number, group, moved + crc32c(moved).to_bytes(4, "big")),
+            )
+        db.commit()
+
+
+def test_a_condition_on_days_names_its_period(start_broker):
+    broker = start_broker(**{"history.keep": "30d", **QUICK})
+    days = [(now_ms() // DAY_MS - 20 + n) * DAY_MS for n in range(7)]
+    dates = [time.strftime("'%F'", time.gmtime(day // 1000)) for day in days]
+    lag_of_5000(broker)
+    broker.stop()
+    move_samples(broker.dir(), days[2])
+    broker.restart()
+    for condition, words, hours in DAYS:
+        found, said = query(
+            broker.dir(),
+            f"select distinct at, date(at) as day from lag_history h "
+            f"where {condition.format(*dates)}",
+        )
+        assert words in said if words else said == "", (condition, said)
+        assert sum(at <= days[6] for at, _ in found) == hours, condition
 
 
 def test_conditions_and_orders_give_the_rows_of_a_plain_copy(start_broker):
