@@ -243,6 +243,15 @@ static bool doubt_has_suffix(const char *text)
     return end != text && end[strspn(end, " \t\r\n")] != '\0';
 }
 
+/* Whether the text does not begin with a number. */
+static bool doubt_is_word(const char *text)
+{
+    char *end;
+
+    (void)strtod(text, &end);
+    return end == text;
+}
+
 /* Checks a column that is compared with a constant. */
 static void doubt_column(struct rewrite *r, struct term *term,
                          const struct term *other, bool is_ordered)
@@ -267,9 +276,8 @@ static void doubt_column(struct rewrite *r, struct term *term,
         rewrite_warn(r, doubt_truth);
     } else if (type.converts_text && other->type.is_quoted &&
                (other->type.kind == TYPE_DATE ||
-                (text != NULL &&
-                 (doubt_has_suffix(text) ||
-                  (strpbrk(text, "0123456789") == NULL && !r->has_switch))))) {
+                (text != NULL && (doubt_has_suffix(text) ||
+                                  (doubt_is_word(text) && !r->has_switch))))) {
         rewrite_warn(r, doubt_unit);
     } else if (type.kind == TYPE_UNKNOWN && !type.is_computed &&
                !type.is_text && !str_is_null(term->name) && !term->is_watched &&

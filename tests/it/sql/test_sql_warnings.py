@@ -170,6 +170,8 @@ def run(folder, *args):
     ("lag where lag < '1,000'", 1, "a unit"),
     ("lag where lag = '2s'", 0, "a unit"),
     ("topics where partitions = 'one'", 0, "a unit"),
+    ("lag where partition = 't-0'", 0, "a unit"),
+    ("offsets where partition = 'p1'", 0, "a unit"),
     ("partitions where bytes > '1' and topic != '1m'", 2, None),
     ("groups where state > '1m'", 1, None),
 
