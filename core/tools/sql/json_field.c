@@ -251,10 +251,10 @@ static bool field_scan(struct json_fields *fields, sqlite3_context *context,
 
 /* ---- all other input ---- */
 
-/* The field of ?1 at the path ?2, or else at ?3; with ?4, only its syntax. */
+/* The field of ?1 at the path ?2, ?3 or ?4; with ?5, only its syntax. */
 static const char field_finder[] =
-    "select case when ?4 then iif(json_valid(?1), '0', '?') "
-    "else coalesce(?1 -> ?2, ?1 -> ?3) end";
+    "select case when ?5 then iif(json_valid(?1), '0', '?') "
+    "else coalesce(?1 -> ?2, ?1 -> ?3, ?1 -> ?4) end";
 
 /* Prepares the statement at its first use. False: it has set an error. */
 static bool field_prepare(sqlite3_context *context, const char *text,
@@ -277,13 +277,35 @@ static int field_bind_printed(sqlite3_stmt *query, int place, char *text)
                : sqlite3_bind_text(query, place, text, -1, sqlite3_free);
 }
 
-/* Binds a short path in both meanings: as one name, and as a list of steps. */
+/* The full path in which each name of digits is an index; NULL without memory.
+ * path: path_is_nested() accepts it. */
+static char *field_print_indexed(const char *path)
+{
+    sqlite3_str *text = sqlite3_str_new(NULL);
+
+    sqlite3_str_appendall(text, "$");
+    while (*path != '\0') {
+        bool is_name = *path != '[';
+        const char *step = path + (*path == '.');
+        size_t bytes = is_name ? path_name_bytes(step) : path_index_bytes(step);
+        bool is_digits = bytes < 10 && strspn(step, field_digits) == bytes;
+
+        sqlite3_str_appendall(text, is_digits ? "[" : is_name ? "." : "");
+        sqlite3_str_append(text, step, (int)bytes);
+        sqlite3_str_appendall(text, is_digits ? "]" : "");
+        path = step + bytes;
+    }
+    return sqlite3_str_finish(text);
+}
+
+/* Binds a short path in its meanings: as one name, as a list of names, and with
+ * its numbers as indexes. */
 static int field_bind_path(sqlite3_stmt *query, const char *path)
 {
     int rc = SQLITE_OK;
 
     if (path == NULL) {
-        return sqlite3_bind_int(query, 4, 1);
+        return sqlite3_bind_int(query, 5, 1);
     }
     if (*path == '$') {
         return sqlite3_bind_text(query, 2, path, -1, SQLITE_STATIC);
@@ -292,13 +314,9 @@ static int field_bind_path(sqlite3_stmt *query, const char *path)
         rc = field_bind_printed(query, 2, sqlite3_mprintf("$.\"%s\"", path));
     }
     if (rc == SQLITE_OK && path_is_nested(path)) {
-        bool is_index = path[strspn(path, field_digits)] == '\0';
-
-        rc = field_bind_printed(query, 3,
-                                sqlite3_mprintf(is_index       ? "$[%s]"
-                                                : *path == '[' ? "$%s"
-                                                               : "$.%s",
-                                                path));
+        rc = field_bind_printed(
+            query, 3, sqlite3_mprintf(*path == '[' ? "$%s" : "$.%s", path));
+        rc = rc ? rc : field_bind_printed(query, 4, field_print_indexed(path));
     }
     return rc;
 }

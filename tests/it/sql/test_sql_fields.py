@@ -276,3 +276,12 @@ def test_a_name_may_contain_dots_or_escapes(site):
                 "value ->> 'e.f.g'": 9, "value ->> 'http'": None}.items():
             assert rows(site.broker.dir(), f"select {expression} as x from"
                         f" {source} where topic = 'dots'") == [{"x": expected}]
+
+
+def test_a_number_in_a_short_path_is_an_index_also_in_unusual_json(site):
+    value = b'{"items":[{"sku":"A"}],"grid":[[1,2]],"7":{"8":9},"city":"%s"}'
+    fill(site, "indexes", [value % b"Ulm", value % b"K\xf6ln"])
+    assert rows(site.broker.dir(), """select value ->> 'items.0.sku' as a,
+        value ->> 'grid.0[#-1]' as b, value ->> '7.8' as c
+        from records where topic = 'indexes'""") == [
+            {"a": "A", "b": 2, "c": 9}] * 2
