@@ -85,10 +85,6 @@ static void reset_options(struct reset *reset, bool from_list)
         place_parse(to, (int64_t)time(NULL) * 1000, &reset->to, &cli->why)) {
         cli_misuse(cli, "--to: %s", cli->why.text);
     }
-    if (to != NULL && reset->to.kind == PLACE_TIME &&
-        reset->to.number > cluster_time_now_ms() + TIME_CLOCKS_DIFFER_MS) {
-        print_warning("the time of --to " TIME_IS_FUTURE);
-    }
     if (args_has(args, "as-of")) {
         reset_take_as_of(reset, args_value(args, "as-of"));
     }
@@ -174,6 +170,10 @@ static enum err reset_choose(const struct reset *reset,
     bool is_time = reset_is_time(&reset->to, group);
     enum err err = ERR_NONE;
 
+    if (is_time && reset->to.kind != PLACE_LAST &&
+        reset->to.number > cluster_time_now_ms() + TIME_CLOCKS_DIFFER_MS) {
+        print_warning("the time of --to " TIME_IS_FUTURE);
+    }
     for (struct group_offset *o = group->offsets; !err && o; o = o->next) {
         if (!shifts) {
             err = group_offset_choose(o, reset_target(&reset->to, o, is_time),
@@ -239,7 +239,7 @@ static enum err reset_probe(struct reset *reset,
 static void reset_tell_left_out(struct reset *reset,
                                 const struct group_changed *group)
 {
-    struct group_question question = reset_question(reset);
+    struct group_question question = {.group = group->name, .time_ms = -1};
     struct arena *arena = reset->change.arena;
     const struct group_offset *example = NULL;
     struct group_changed *whole;

@@ -134,9 +134,10 @@ def test_a_time_without_samples_is_refused(night):
         assert "expected a time" in refusal(ODD, when, 2)
 
 
-def test_to_warns_of_a_time_in_the_future(night):
+@pytest.mark.parametrize("write", [date, str])
+def test_to_warns_of_a_time_in_the_future(night, write):
     for ms, warns in ((now_ms() + 3_600_000, True), (night.then, False)):
         process = Groups(night.dir()).start(
-            "reset", ODD, "--to", date(ms), "--dry-run"
+            "reset", ODD, "--to", write(ms), "--dry-run"
         )
         assert ("in the future" in process.communicate(timeout=100)[1]) == warns
