@@ -84,15 +84,12 @@ static struct login *sql_call_caller(const struct sql_call *call)
 
 /* --- the answer --- */
 
-/* A job may send its warnings twice: early, and at its end. */
 static void sql_call_add_field(struct sql_call *call, struct str field)
 {
     const char *fields = call->body.fields == NULL ? "" : call->body.fields;
 
-    if (strstr(fields, field.ptr) == NULL) {
-        call->body.fields =
-            arena_printf(&call->arena, "%s%s", fields, field.ptr).ptr;
-    }
+    call->body.fields =
+        arena_printf(&call->arena, "%s%s", fields, field.ptr).ptr;
 }
 
 /* Takes the whole lines, up to the one that ends the query. */

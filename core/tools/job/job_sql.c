@@ -40,7 +40,6 @@ struct query {
     enum err last_ask;  /* the result of the engine's last question */
     struct sql *sql;    /* while it runs */
     struct sql_out out; /* with "format"; otherwise out.out is NULL */
-    bool has_warned_early;
 };
 
 /* --- struct sql_source --- */
@@ -187,24 +186,26 @@ static void query_warn(const char *text)
 /* The warnings that wait, joined: the first line of a warning ends the answer.
  */
 static struct str query_warnings = {"", 0};
+static struct str query_sent_warnings = {"", 0};
 
 static void query_gather_warning(const char *text)
 {
-    query_warnings =
-        arena_printf(&query_job->arena, "%.*s%s%s", STR_ARG(query_warnings),
-                     query_warnings.len > 0 ? ". Also: " : "", text);
+    if (strstr(query_sent_warnings.ptr, text) == NULL) {
+        query_warnings =
+            arena_printf(&query_job->arena, "%.*s%s%s", STR_ARG(query_warnings),
+                         query_warnings.len > 0 ? ". Also: " : "", text);
+    }
 }
 
-/* False: none was waiting. */
-static bool query_send_warnings(void)
+static void query_send_warnings(void)
 {
-    bool has_any = query_warnings.len > 0;
-
-    if (has_any) {
+    if (query_warnings.len > 0) {
         query_warn(query_warnings.ptr);
+        query_sent_warnings =
+            arena_printf(&query_job->arena, "%s\n%s", query_sent_warnings.ptr,
+                         query_warnings.ptr);
         query_warnings = STR_LIT("");
     }
-    return has_any;
 }
 
 static ssize_t query_send_part(void *arg, const char *bytes, size_t count)
@@ -212,9 +213,9 @@ static ssize_t query_send_part(void *arg, const char *bytes, size_t count)
     struct query *query = arg;
 
     /* After the first MiB, a warning can no longer become a status. */
-    if (query->sql != NULL && !query->has_warned_early) {
+    if (query->sql != NULL) {
         sql_warn(query->sql, query_gather_warning);
-        query->has_warned_early = query_send_warnings();
+        query_send_warnings();
     }
     job_send_text(query->job, "body", str_sub(bytes, count));
     return (ssize_t)count;
@@ -339,7 +340,7 @@ static enum err query_run(struct query *query, struct str text,
     err = err ? err : sql_run(query->sql, text, &sink, mistake);
     sql_close(query->sql);
     query->sql = NULL;
-    (void)query_send_warnings();
+    query_send_warnings();
     /* SQLite reports a refusal of the broker like a mistake in the query. */
     if (err == ERR_INVALID && query->last_ask != ERR_NONE) {
         err = query->last_ask == ERR_DENIED ? ERR_DENIED : ERR_CLOSED;

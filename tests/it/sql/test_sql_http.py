@@ -327,6 +327,14 @@ def test_a_warning_gets_422_unless_it_is_allowed(shop):
     for query in two, f"{FLOOD} where ago('6M') limit 3000":
         text = curl(shop, "-i", "-d", query, url="?warnings=allow")
         assert len(re.findall("^Tidemark-Warning: .*minutes", text, re.M)) == 1
+    for count in 400, 3000:
+        query = COUNT + f"""select printf('%.999c', 'x'),
+            (select count(*) from lag_history where at > ago('1d')),
+            iif(i = 300, ago(i || 'M'), 0) from n limit {count}"""
+        text = curl(shop, "-i", "-d", query, url="?warnings=allow")
+        told = "".join(re.findall("^Tidemark-Warning: .*", text, re.M))
+        assert len(re.findall("lag_history (begins|has no)", told)) == 1, told
+        assert len(re.findall("300M", told)) >= 1, told
     # The warning is known before the first MiB is full.
     refusal(shop, 422, f"{FLOOD} where ago('6M') limit 3000")
     assert len(rows(shop, LATE_WARNING, warnings="allow")) == 3000
