@@ -113,8 +113,11 @@ static enum err reset_choose_partition(const struct reset *reset,
     }
     if (found == NULL) {
         return why_set(why, ERR_INVALID,
-                       "group \"%.*s\" has no partition %" PRId64,
-                       STR_ARG(group->name), reset->partition);
+                       "group \"%.*s\" has no partition %" PRId64 "%s",
+                       STR_ARG(group->name), reset->partition,
+                       args_has(reset->cli.args, "topic")
+                           ? ""
+                           : " with an offset; name its topic with --topic");
     }
     found->next = NULL;
     group->offsets = found;
@@ -385,7 +388,8 @@ static enum err reset_choose_all_past(const struct reset *reset,
         const int64_t *then = past_topic_find(topic, o->partition);
 
         err = reset_choose_past(topic, then == NULL ? -1 : *then, o, why);
-        if (then == NULL && o->committed < 0 && !is_named) {
+        if (then == NULL && o->committed < 0 && !is_named &&
+            !offset_history_is_uncommitted(history, o->topic, o->partition)) {
             *place = o->next;
         } else {
             to_start += then == NULL || *then < 0;
@@ -562,6 +566,25 @@ static enum err reset_plan_list(struct reset *reset, struct why *why)
     return err;
 }
 
+/* Without an offset, a consumer's auto.offset.reset decides whether it would
+ * have read a record. So the preview does not count it as skipped. */
+static void reset_tell_uncounted(const struct group_change *change)
+{
+    int64_t count = 0;
+
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        for (const struct group_offset *o = g->offsets; o; o = o->next) {
+            count += g->exists && o->committed < 0 ? o->wanted - o->first : 0;
+        }
+    }
+    if (count > 0) {
+        fprintf(stderr,
+                "note: the reset also skips %" PRId64 " record%s in partitions "
+                "without a committed offset\n",
+                count, count == 1 ? "" : "s");
+    }
+}
+
 int group_verb_reset(const struct args *args)
 {
     struct reset reset = {.cli.args = args,
@@ -581,6 +604,7 @@ int group_verb_reset(const struct args *args)
                        : args_has(args, "as-of")
                            ? reset_plan_past(&reset, &cli->why)
                            : reset_plan(&reset, &cli->why))) {
+        reset_tell_uncounted(&reset.change);
         group_change_run(&reset.change);
     }
     return cli_end(cli);

@@ -1,11 +1,11 @@
 /* offset_history.c - see offset_history.h. */
 #include "tools/group/offset_history.h"
 
-#include "base/memtext.h"
 #include "tools/sql/sql_ask.h"
 #include "tools/sql/sql_bounds.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { PAST_AT, PAST_TOPIC, PAST_PARTITION, PAST_OFFSET, PAST_IS_SAME };
 
@@ -56,21 +56,25 @@ static bool past_take_row(void *arg, const struct sql_value *values,
     return true;
 }
 
-/* The group's name goes in as bytes, so it needs no quoting. */
-static void past_write_query(FILE *out, struct str group, int64_t until_ms)
+static bool past_take_uncommitted(void *arg, const struct sql_value *values,
+                                  size_t count)
 {
-    fprintf(
-        out,
-        "with s as materialized (select sample_at(%" PRId64 ") as ms) "
-        "select ms, topic, partition, \"offset\", created_at - "
-        "topic_created_at = 0 from s left join lag_history h on h.at = ms + 0 "
-        "and group_id = cast(x'",
-        until_ms);
+    struct offset_history *history = arg;
+
+    (void)count;
+    (void)map_put(&history->uncommitted, values[0].bytes, history);
+    return true;
+}
+
+/* The group's name goes in as bytes, so it needs no quoting. */
+static const char *past_name_group(struct arena *arena, struct str group)
+{
+    char *digits = arena_alloc(arena, 2 * group.len + 1);
+
     for (size_t i = 0; i < group.len; i++) {
-        fprintf(out, "%02x", (uint8_t)group.ptr[i]);
+        snprintf(digits + 2 * i, 3, "%02x", (uint8_t)group.ptr[i]);
     }
-    fputs("' as text) left join topics on name = topic order by topic desc",
-          out);
+    return arena_printf(arena, "cast(x'%s' as text)", digits).ptr;
 }
 
 enum err offset_history_read(struct offset_history *history, char *place,
@@ -79,17 +83,30 @@ enum err offset_history_read(struct offset_history *history, char *place,
 {
     struct sql_source source = sql_ask_source(place);
     struct sql_sink sink = {past_begin, past_take_row, history, past_warn};
+    struct sql_sink now_sink = {past_begin, past_take_uncommitted, history,
+                                NULL};
     struct sql_mistake mistake = {.at = SIZE_MAX};
+    const char *name = past_name_group(history->arena, group);
+    struct str then = arena_printf(
+        history->arena,
+        "with s as materialized (select sample_at(%" PRId64 ") as ms) "
+        "select ms, topic, partition, \"offset\", created_at - "
+        "topic_created_at = 0 from s left join lag_history h on h.at = ms + 0 "
+        "and group_id = %s left join topics on name = topic order by topic "
+        "desc",
+        until_ms, name);
+    struct str now = arena_printf(history->arena,
+                                  "select topic || '-' || partition from lag "
+                                  "where group_id = %s and \"offset\" is null",
+                                  name);
     struct sql *sql = NULL;
-    struct memtext query;
     enum err err = sql_open(
         &(struct sql_options){.source = &source,
                               .memory_bytes = sql_bounds_default_memory()},
         &sql, &mistake.why);
 
-    past_write_query(memtext_open(&query), group, until_ms);
-    err = err ? err : sql_run(sql, memtext_get(&query), &sink, &mistake);
-    memtext_free(&query);
+    err = err ? err : sql_run(sql, then, &sink, &mistake);
+    err = err ? err : sql_run(sql, now, &now_sink, &mistake);
     sql_close(sql);
     *why = err ? mistake.why : past_warning;
     return err || past_warning.text[0] == '\0' ? err : ERR_INVALID;
@@ -114,8 +131,17 @@ const int64_t *past_topic_find(const struct past_topic *topic,
                                     str_sub(&partition, sizeof(partition)));
 }
 
+bool offset_history_is_uncommitted(const struct offset_history *history,
+                                   struct str topic, int32_t partition)
+{
+    return map_find(&history->uncommitted,
+                    arena_printf(history->arena, "%.*s-%" PRId32,
+                                 STR_ARG(topic), partition)) != NULL;
+}
+
 void offset_history_fini(struct offset_history *history)
 {
+    map_fini(&history->uncommitted);
     for (struct past_topic *at = history->topics; at != NULL; at = at->next) {
         map_fini(&at->offsets);
     }

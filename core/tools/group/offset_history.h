@@ -21,6 +21,8 @@ struct offset_history {
     struct arena *arena;
     int64_t at_ms;             /* of the sample */
     struct past_topic *topics; /* that the group read then */
+    /* The partitions that it reads now, but has no offset in: "topic-7". */
+    struct map uncommitted;
 };
 
 /* Reads the last sample up to the time. place: as for ask().
@@ -35,6 +37,8 @@ offset_history_find_topic(const struct offset_history *history,
 /* NULL: the group did not read the partition. topic: may be NULL. */
 const int64_t *past_topic_find(const struct past_topic *topic,
                                int32_t partition);
+bool offset_history_is_uncommitted(const struct offset_history *history,
+                                   struct str topic, int32_t partition);
 void offset_history_fini(struct offset_history *history);
 
 #endif

@@ -225,6 +225,9 @@ def test_a_reset_tells_of_partitions_that_it_leaves_out(raw, groups, read):
         "note: the reset leaves out 1 partition with records but no committed "
         f'offset, such as "{read}-1"; --topic resets all partitions of a '
         "topic\n")
-    for how in (("--to", "end", "--topic", read), ("--shift", "1"),
+    assert "also skips 1 record in" in said("--to", "end", "--topic", read)
+    for how in (("--to", "first", "--topic", read), ("--shift", "1"),
                 ("--to", "end", "--partition", "0")):
         assert said(*how) == ""
+    assert "name its topic with --topic" in groups.run(
+        "reset", read, "--to", "end", "--partition", "1", code=1)

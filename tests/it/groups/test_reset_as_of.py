@@ -6,7 +6,8 @@ import time
 import pytest
 
 from calls import append, commit, committed, create, delete, trim
-from commands import Groups
+from commands import Cli, Groups
+from group_calls import leave, reads, settle
 from lag_samples import QUICK, now_ms, sampled
 from launcher import Broker
 from records import batch
@@ -141,3 +142,21 @@ def test_to_warns_of_a_time_in_the_future(night, write):
             "reset", ODD, "--to", write(ms), "--dry-run"
         )
         assert ("in the future" in process.communicate(timeout=100)[1]) == warns
+
+
+def test_a_partition_that_was_added_since_goes_to_its_start(start_broker):
+    """A group without members chooses its partitions, so it gets no others."""
+    broker = start_broker(**QUICK)
+    with Connection(broker.bootstrap) as raw:
+        make(raw, "t")
+        leave(raw, "members", settle(raw, "members", **reads("t")))
+        for group in "members", "assigns":
+            assert commit(raw, group, "t", 10) == 0
+        then = sampled(broker.dir())
+        Cli(broker.bootstrap).run(
+            "topic", "alter", "t", "--partitions", "2", "--yes"
+        )
+        append(raw, "t", batch([b"x"]), partition=1)
+    for group, added in ("members", {("t", 1): 0}), ("assigns", {}):
+        Groups(broker.dir()).run("reset", group, "--as-of", then, "--yes")
+        assert offsets(broker, group) == {("t", 0): 10, **added}
