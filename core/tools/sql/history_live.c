@@ -97,14 +97,16 @@ static void history_take_series(void *arg, const struct jsontree *row)
     *ARRAY_PUSH_LEAN(&live->arena, live->series, live->series_count) = names;
 }
 
+/* The first point may be younger than the query. */
 static void history_take_span(void *arg, const struct jsontree *row)
 {
     struct history_live *live = arg;
 
     live->step_ms = jsontree_number(row, "step_ms");
-    live->first_ms = jsontree_member(row, "values")->first == NULL
-                         ? live->context->now_ms
-                         : jsontree_number(row, "first_at");
+    live->first_ms =
+        jsontree_member(row, "values")->first == NULL
+            ? live->context->now_ms
+            : MIN(jsontree_number(row, "first_at"), live->context->now_ms);
 }
 
 /* A broker without a console refuses history.chart. */
@@ -143,8 +145,8 @@ static enum err history_begin(void *own, void *arg,
                   "history is empty, because this broker has no console; "
                   "lag_history has the earlier lag of groups");
     } else if (!err && (scope->to_ms < live->first_ms ||
-                        (scope->from_ms > INT64_MIN &&
-                         scope->from_ms < live->first_ms - live->step_ms))) {
+                        (scope->needed_ms > INT64_MIN &&
+                         scope->needed_ms < live->first_ms - live->step_ms))) {
         time_warn(
             live->context, TIME_IS_NOT_IN_MEMORY,
             "history begins at %s, because it keeps one day and a restart "
