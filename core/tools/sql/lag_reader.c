@@ -382,8 +382,8 @@ enum err lag_scan_begin(struct lag_scan *scan, struct lag_reader *reader,
     scan->next_ms = scope->is_backward ? scope->to_ms : scope->from_ms;
     scan->has_samples = false;
     scan->groups_count = 0;
-    if (!err && scope->from_ms > INT64_MIN) {
-        scan_check_gap(scan, scope->from_ms, scope->to_ms);
+    if (!err && scope->needed_ms > INT64_MIN) {
+        scan_check_gap(scan, scope->needed_ms, scope->to_ms);
     }
     return err;
 }

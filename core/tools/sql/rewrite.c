@@ -169,7 +169,8 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     struct rewrite r = {.db = sqlite3_db_handle(query),
                         .arena = arena,
                         .mistake = mistake,
-                        .text = sqlite3_sql(query)};
+                        .text = sqlite3_sql(query),
+                        .earliest_ms = INT64_MIN};
     size_t count = (size_t)sqlite3_column_count(query);
     const struct term *column = NULL;
 
@@ -185,6 +186,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     }
     out->text = r.is_changed ? rewrite_join(&r, r.text, 0, r.count) : STR_NULL;
     out->warning = r.warning == NULL ? "" : r.warning;
+    out->earliest_ms = r.earliest_ms;
     out->watch = r.watch;
     out->fields = r.fields;
     out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));

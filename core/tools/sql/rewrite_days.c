@@ -1,5 +1,8 @@
-/* rewrite_days.c - adds conditions on `at` to a comparison of `date(at)` with
- * constant days. They change no result, but tell a history its period. */
+/* rewrite_days.c - comparisons of days with constants.
+ *
+ * A history must know the period of a query, to warn if it does not cover it.
+ * So `date(at)` gets conditions on `at`, which change no result. SQLite does
+ * not always pass them on, so the earliest day is also noted. */
 #include "tools/sql/rewrite_private.h"
 
 #include <sqlite3.h>
@@ -36,21 +39,76 @@ static struct str days_column(struct rewrite *r, const struct term *term)
                         str_is_null(table) ? "" : ".", STR_ARG(name.text));
 }
 
-/* '2026-01-31', date('now', '-1 day'), date(ago('1d')) or current_date */
+/* '2026-01-31', date('now', '-1 day'), ago('1d') or current_date */
 static bool days_is_constant(const struct rewrite *r, const struct term *term)
 {
     for (size_t at = term->first; at <= term->last; at++) {
-        bool is_call = rewrite_is(r, at + 1, "(");
+        const char *words = rewrite_is(r, at + 1, "(")
+                                ? "date datetime ago now ( ,"
+                                : "( , ) current_date current_timestamp";
 
         if (rewrite_token(r, at).kind != TOKEN_STRING &&
-            !rewrite_is(r, at,
-                        is_call ? "date ago now ( ," : "( , ) current_date")) {
+            !rewrite_is(r, at, words)) {
             return false;
         }
     }
-    return rewrite_is(r, term->first, "current_date") ||
-           ((term->type.kind == TYPE_DATE || term->type.kind == TYPE_STAMP) &&
-            term->type.width == TYPE_DATE_WIDTH);
+    return true;
+}
+
+static bool days_is_constant_day(const struct rewrite *r,
+                                 const struct term *term)
+{
+    return days_is_constant(r, term) &&
+           (rewrite_is(r, term->first, "current_date") ||
+            ((term->type.kind == TYPE_DATE || term->type.kind == TYPE_STAMP) &&
+             term->type.width == TYPE_DATE_WIDTH));
+}
+
+/* False: the term is no constant time. */
+static bool days_evaluate(struct rewrite *r, const struct term *term,
+                          int64_t *ms)
+{
+    sqlite3_stmt *query = NULL;
+    bool is_time = days_is_constant(r, term) &&
+                   sqlite3_prepare_v2(
+                       r->db,
+                       arena_printf(r->arena, "select time_number(%.*s, 1, 0)",
+                                    STR_ARG(rewrite_text(r, term)))
+                           .ptr,
+                       -1, &query, NULL) == SQLITE_OK &&
+                   sqlite3_step(query) == SQLITE_ROW &&
+                   sqlite3_column_type(query, 0) == SQLITE_INTEGER;
+
+    *ms = is_time ? sqlite3_column_int64(query, 0) : 0;
+    sqlite3_finalize(query);
+    return is_time;
+}
+
+/* The query asks for values of `term` from `from` on. */
+static void days_check_start(struct rewrite *r, const struct term *term,
+                             const struct term *from, bool is_equal)
+{
+    const char *text = rewrite_string(r, from);
+    bool is_day = term->type.width == TYPE_DATE_WIDTH;
+    int64_t ms;
+
+    if (term->type.kind != TYPE_STAMP || !term->type.is_made ||
+        days_is_constant(r, term)) {
+        return;
+    }
+    if (is_equal && text != NULL &&
+        sqlite3_strglob("[0-9][0-9][0-9][0-9]-[0-9][0-9]", text) == 0) {
+        rewrite_warn(r, "a date never equals a month; write date(at) like "
+                        "'2026-01%'");
+    } else if (days_evaluate(r, from, &ms)) {
+        r->earliest_ms =
+            r->earliest_ms == INT64_MIN ? ms : MIN(r->earliest_ms, ms);
+        if (is_day && ms % DAY_MS != 0) {
+            rewrite_warn(r, "date() gives the start of a day, and is compared "
+                            "with a later time of day, so that day is missing; "
+                            "compare the time itself, as in at > ago('1h')");
+        }
+    }
 }
 
 /* " and at >= ...", for the start of a day after `day`. Empty without a day. */
@@ -70,12 +128,15 @@ static const char *days_limit(struct rewrite *r, struct str column,
 /* The comparison that was just read begins at the token `first`.
  * from, to: NULL if the period has no such end.
  * is_strict: these days themselves are not in it. */
-static void days_bound(struct rewrite *r, size_t first, struct str column,
+static void days_bound(struct rewrite *r, size_t first, const struct term *term,
                        const struct term *from, const struct term *to,
                        bool is_strict)
 {
-    if (str_is_null(column) || (from != NULL && !days_is_constant(r, from)) ||
-        (to != NULL && !days_is_constant(r, to))) {
+    struct str column = days_column(r, term);
+
+    if (str_is_null(column) ||
+        (from != NULL && !days_is_constant_day(r, from)) ||
+        (to != NULL && !days_is_constant_day(r, to))) {
         return;
     }
     rewrite_wrap(r, &(struct term){.first = first, .last = r->at - 1}, "(",
@@ -87,42 +148,41 @@ static void days_bound(struct rewrite *r, size_t first, struct str column,
 
 void days_compare(struct rewrite *r, const struct term *left, struct token sign)
 {
-    const struct term *day = left->next;
-    struct str column = days_column(r, left);
-    const char *lower_signs = "= == > >=";
-    const char *upper_signs = "= == < <=";
+    bool is_between = token_is(sign, "between");
+    bool is_mirrored = !is_between && days_is_constant(r, left);
+    bool is_equal = token_is(sign, "= == is");
+    bool is_upper = token_is(sign, is_mirrored ? "> >=" : "< <=");
+    const struct term *term = is_mirrored ? left->next : left;
+    const struct term *day = is_mirrored ? left : left->next;
+    const struct term *to = is_between             ? day->next
+                            : is_equal || is_upper ? day
+                                                   : NULL;
 
-    if (token_is(sign, "between")) {
-        days_bound(r, left->first, column, day, day->next, false);
-        return;
+    if (!is_upper) {
+        days_check_start(r, term, day, is_equal);
     }
-    if (str_is_null(column)) {
-        column = days_column(r, day);
-        day = left;
-        lower_signs = "= == < <=";
-        upper_signs = "= == > >=";
-    }
-    days_bound(r, left->first, column, token_is(sign, lower_signs) ? day : NULL,
-               token_is(sign, upper_signs) ? day : NULL, token_is(sign, "< >"));
+    days_bound(r, left->first, term, is_upper ? NULL : day, to,
+               token_is(sign, "< >"));
 }
 
 void days_compare_in(struct rewrite *r, const struct term *left,
                      const struct term *set)
 {
-    const struct term *from = set->items;
-    const struct term *to = set->items;
+    const struct term *from = set->is_query ? NULL : set->items;
+    const struct term *to = from;
+    bool are_literal = from != NULL;
 
-    if (set->is_query || from == NULL) {
-        return;
-    }
     for (const struct term *day = from; day != NULL; day = day->next) {
         const char *text = rewrite_string(r, day);
 
-        if (text == NULL || !days_is_constant(r, day)) {
-            return;
+        days_check_start(r, left, day, true);
+        are_literal &= text != NULL && days_is_constant_day(r, day);
+        if (are_literal) {
+            from = strcmp(text, rewrite_string(r, from)) < 0 ? day : from;
+            to = strcmp(text, rewrite_string(r, to)) > 0 ? day : to;
         }
-        from = strcmp(text, rewrite_string(r, from)) < 0 ? day : from;
-        to = strcmp(text, rewrite_string(r, to)) > 0 ? day : to;
     }
-    days_bound(r, left->first, days_column(r, left), from, to, false);
+    if (are_literal) {
+        days_bound(r, left->first, left, from, to, false);
+    }
 }

@@ -290,6 +290,19 @@ static void doubt_column(struct rewrite *r, struct term *term,
     }
 }
 
+/* As text, '03:42:00' is less than '2:00'. */
+static void doubt_hour(struct rewrite *r, const struct term *term,
+                       const struct term *other)
+{
+    const char *text = rewrite_string(r, other);
+
+    if (text != NULL && rewrite_is(r, term->first, "time strftime") &&
+        sqlite3_strglob("[0-9]:[0-9][0-9]*", text) == 0) {
+        rewrite_warn(r, "times of day compare as text; write the hour with two "
+                        "digits, as in '02:00'");
+    }
+}
+
 /* Checks one side of a comparison. */
 static void doubt_side(struct rewrite *r, struct term *term,
                        const struct term *other, bool is_ordered)
@@ -298,6 +311,7 @@ static void doubt_side(struct rewrite *r, struct term *term,
 
     field_compare(r, term, other, is_ordered);
     doubt_field(r, term, other);
+    doubt_hour(r, term, other);
     doubt_column(r, term, other, is_ordered);
     doubt_operand(r, term, other->type, is_ordered);
     if (is_ordered) {
@@ -354,6 +368,40 @@ void doubt_call(struct rewrite *r, struct token function,
         } else if (token_is(function, "avg") && at->type.kind == TYPE_UNKNOWN &&
                    at->type.is_computed) {
             doubt_watch(r, at, DOUBT_ARITHMETIC);
+        }
+    }
+}
+
+/* Asks SQLite, except about those that need a number as their time. */
+static bool doubt_is_modifier(struct rewrite *r, const char *text)
+{
+    struct token word = {TOKEN_WORD, str_of(text)};
+    sqlite3_stmt *call = NULL;
+    bool is_unknown =
+        !token_is(word, "unixepoch julianday auto") &&
+        sqlite3_prepare_v2(r->db, "select date('2026-01-31', ?)", -1, &call,
+                           NULL) == SQLITE_OK &&
+        sqlite3_bind_text(call, 1, text, -1, SQLITE_STATIC) == SQLITE_OK &&
+        sqlite3_step(call) == SQLITE_ROW &&
+        sqlite3_column_type(call, 0) == SQLITE_NULL;
+
+    sqlite3_finalize(call);
+    return !is_unknown;
+}
+
+void doubt_modifiers(struct rewrite *r, const struct term *modifiers)
+{
+    for (const struct term *at = modifiers; at != NULL; at = at->next) {
+        const char *text = rewrite_string(r, at);
+
+        if (text != NULL && !doubt_is_modifier(r, text)) {
+            rewrite_warn(r,
+                         arena_printf(r->arena,
+                                      "SQLite does not know the modifier "
+                                      "'%.40s', so the result is NULL; write "
+                                      "'+01:00', '-1 day' or 'localtime'",
+                                      text)
+                             .ptr);
         }
     }
 }

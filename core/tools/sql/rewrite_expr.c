@@ -275,7 +275,8 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         expr_in(r, left, is_negated);
         return;
     }
-    while (token_is(sign, "is") && rewrite_take(r, "not distinct from")) {
+    while (token_is(sign, "is") && rewrite_is(r, r->at, "not distinct from")) {
+        is_negated ^= !rewrite_is(r, r->at++, "from");
     }
     left->next =
         expr_above(r, token_is(sign, "between") ? LEVEL_AND : LEVEL_EQUAL);
@@ -293,7 +294,7 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         left->next->next = expr_above(r, LEVEL_EQUAL);
     }
     type_compare(r, left, token_is(sign, "between"));
-    if (!is_negated && token_is(sign, "= == between")) {
+    if (!is_negated && token_is(sign, "= == is between")) {
         days_compare(r, left, sign);
     }
 }

@@ -95,6 +95,7 @@ struct rewrite {
     struct sql_mistake *mistake;
     const char *warning; /* the first one, or NULL */
     const char *text;
+    int64_t earliest_ms; /* as in struct rewritten */
     struct decimal_watch watch;
     struct records_fields fields;
     enum records_column last_record; /* of the latest field; zero: none */
@@ -173,6 +174,9 @@ void doubt_arithmetic(struct rewrite *r, const struct term *a,
 void doubt_call(struct rewrite *r, struct token function,
                 const struct term *arguments);
 void doubt_cast(struct rewrite *r, const struct term *term, struct token to);
+/* Warns of a modifier of a date function that SQLite does not know.
+ * modifiers: the arguments after the time. */
+void doubt_modifiers(struct rewrite *r, const struct term *modifiers);
 /* Warns if the next token is a JSON path with an index in the form of
  * `--where`: '$.items.0.sku'. */
 void doubt_path(struct rewrite *r);
@@ -216,7 +220,7 @@ void json_rewrite_count(struct rewrite *r, size_t first, size_t where,
 /* ---- rewrite_days.c ---- */
 
 /* Call these right after a comparison was read and its types were compared.
- * left: followed by its other operands. sign: = == < <= > >= or BETWEEN. */
+ * left: followed by its other operands. sign: = == IS < <= > >= BETWEEN. */
 void days_compare(struct rewrite *r, const struct term *left,
                   struct token sign);
 void days_compare_in(struct rewrite *r, const struct term *left,

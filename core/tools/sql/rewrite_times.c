@@ -712,6 +712,7 @@ static struct type type_of_date_call(struct rewrite *r, struct token function,
     }
     if (time != NULL) {
         type_date_argument(r, time);
+        doubt_modifiers(r, time->next);
     }
     if (token_is(function, "unixepoch") || type_is_literal(r, format, "%s")) {
         seconds.is_unix = true;

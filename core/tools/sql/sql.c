@@ -418,6 +418,7 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     err = rewrite_query(query->statement, &query->arena, &query->rewritten,
                         mistake);
     (void)why_set(&sql->warning, ERR_INVALID, "%s", query->rewritten.warning);
+    sql->times.earliest_ms = query->rewritten.earliest_ms;
     sql->watch = query->rewritten.watch;
     sql->fields = query->rewritten.fields;
     if (err || str_is_null(query->rewritten.text)) {

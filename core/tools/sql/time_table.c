@@ -186,6 +186,9 @@ static int time_filter(sqlite3_vtab_cursor *it, int is_backward,
                 str_sub(text, (size_t)sqlite3_value_bytes(values[i])));
         }
     }
+    scope->needed_ms = scope->from_ms > INT64_MIN
+                           ? scope->from_ms
+                           : MIN(table->context->earliest_ms, scope->to_ms);
     if (strpbrk(plan, ">]") != NULL && scope->from_ms < INT64_MAX &&
         scope->from_ms > table->context->now_ms + TIME_CLOCKS_DIFFER_MS) {
         time_warn(table->context, TIME_HAS_NO_SAMPLE,

@@ -40,6 +40,7 @@ struct time_context {
     struct filter *filter;           /* NULL: there is no viewer */
     struct permit *permit;
     int64_t now_ms;                     /* when the query began */
+    int64_t earliest_ms;                /* as in struct rewritten */
     struct why warnings[TIME_WARNINGS]; /* empty: none */
 };
 
@@ -49,6 +50,9 @@ void time_warn(struct time_context *context, enum time_warning kind,
 struct time_scope {
     int64_t from_ms; /* INT64_MIN: the query has no lower bound */
     int64_t to_ms;   /* inclusive; never after the query's start */
+    /* The table must reach back so far: from_ms, or else the query's earliest
+     * day. INT64_MIN: it names none. */
+    int64_t needed_ms;
     struct str names[TIME_NAMES_MAX]; /* by column; null: any */
     bool is_backward;
 };

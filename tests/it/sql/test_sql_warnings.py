@@ -16,6 +16,7 @@ READABLE = "readable_offsets where committed_at"
 NAMES_AND_TIMES = ("(select name as x from topics union"
                    " select created_at from {}topics) where x")
 SUMS = "(select 1 from lag group by group_id having {})"
+DAY = "offsets where date(committed_at)"
 RECORDS = "records where topic = 't' and"
 TEXT, SECONDS, QUOTES = "compared as text", "* 1000", "without quotes"
 CONFIGS = "topic_configs where name = 'retention.ms' and"
@@ -165,6 +166,20 @@ def run(folder, *args):
     (f"{CONFIGS} cast(value as numeric) < 86400000", 1, None),
     (f"(select max(value) as m from {CONFIGS} 1 group by topic) where m", 2,
      None),
+
+    (f"{DAY} >= ago('1s')", 0, "that day is missing"),
+    (f"{DAY} between '2020-01-01 02:00' and '2020-01-01 06:00'", 0,
+     "that day is missing"),
+    (f"{DAY} between '2020-01-01 00:00' and now()", 1, None),
+    (f"{DAY} <= now() and date('now') >= date(committed_at)", 1, None),
+    (f"{DAY} = '2020-01'", 0, "never equals a month"),
+    (f"{DAY} > '2020-01'", 1, None),
+    ("offsets where date(committed_at, 'Europe/Berlin') > '2020-01-01'", 0,
+     "modifier 'Europe/Berlin'"),
+    ("offsets where date(committed_at / 1000, 'UNIXEPOCH', 'localtime',"
+     " '+01:00', 'start of month') > '2020-01-01'", 1, None),
+    ("offsets where time(committed_at) > '3:00'", 0, "two digits"),
+    ("offsets where time(committed_at) >= '00:00'", 1, None),
 
     ("partitions where bytes > '1KB'", 0, "a unit"),
     ("lag where lag < '1,000'", 1, "a unit"),
