@@ -164,7 +164,7 @@ static struct term *select_records(struct rewrite *r, struct term *columns)
     struct term **last = &columns;
 
     for (int i = 0; *last != NULL; last = &(*last)->next, i++) {
-        (*last)->record = i >= RECORDS_KEY ? i : 0;
+        (*last)->record = (enum records_column)(i >= RECORDS_KEY ? i : 0);
     }
     (void)select_add(r, last, STR_LIT("decoded"), (struct type){.field = ""});
     (*last)->record = RECORDS_DECODED;
