@@ -276,6 +276,7 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         return;
     }
     while (token_is(sign, "is") && rewrite_is(r, r->at, "not distinct from")) {
+        /* NOT and DISTINCT each turn the meaning around. */
         is_negated ^= !rewrite_is(r, r->at++, "from");
     }
     left->next =
