@@ -51,8 +51,8 @@ def join(site, name, values, **configs):
 
 
 def rows(site, query):
-    return [tuple(json.loads(line).values())
-            for line in site.run("sql", "--json", query).splitlines()]
+    lines = site.run("sql", "--json", "--timeout", "1m", query).splitlines()
+    return [tuple(json.loads(line).values()) for line in lines]
 
 
 def problem(site, member):
