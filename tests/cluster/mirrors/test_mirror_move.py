@@ -29,7 +29,8 @@ GROUPS = {
     "audit": (clients.KAFKA_PYTHON_3, '{"isolation_level": "read_committed"}')}
 # Expected on stderr. The test's brokers have no login.
 WARNINGS = ("SLF4J", "other defaults", "Watching the source", "security.mode",
-            "accepts a password yet", "no right on a topic yet")
+            "accepts a password yet", "no right on a topic yet",
+            "LAG counts offsets")
 
 
 class Shop:
