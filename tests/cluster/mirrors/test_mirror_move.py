@@ -30,7 +30,7 @@ GROUPS = {
 # Expected on stderr. The test's brokers have no login.
 WARNINGS = ("SLF4J", "other defaults", "Watching the source", "security.mode",
             "accepts a password yet", "no right on a topic yet",
-            "LAG counts offsets")
+            "for their markers")
 
 
 class Shop:
