@@ -15,6 +15,9 @@
 #include <stdio.h>
 #include <time.h>
 
+/* The year 10000. A larger number is meant as "beyond the end". */
+#define RESET_TIME_END INT64_C(253402300800000)
+
 struct reset {
     struct cli cli;
     struct group_change change;
@@ -174,6 +177,7 @@ static enum err reset_choose(const struct reset *reset,
     enum err err = ERR_NONE;
 
     if (is_time && reset->to.kind != PLACE_LAST &&
+        reset->to.number < RESET_TIME_END &&
         reset->to.number > cluster_time_now_ms() + TIME_CLOCKS_DIFFER_MS) {
         print_warning("the time of --to " TIME_IS_FUTURE);
     }
