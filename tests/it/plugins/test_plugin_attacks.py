@@ -112,7 +112,8 @@ def test_an_attack_harms_only_the_records_of_its_topic(folder, topics):
             assert (part["ErrorCode"], stored(raw, topic)) == expected(
                 told, on_error), topic
             if part["ErrorCode"]:
-                assert any(t in part["ErrorMessage"] for t in told), part
+                message = part["ErrorMessage"]
+                assert any(t in message for t in told), f"{topic}: {message}"
         assert offsets(fetch(other, "plain")) == list(range(len(topics)))
     assert process.peak_mib() < peak + MEMORY_MIB
     rows = told_errors(folder.broker)
