@@ -241,8 +241,8 @@ static enum err reset_probe(struct reset *reset,
     return group_change_ask(&probe, question, out, why);
 }
 
-/* Without --topic, only partitions with an offset move. The others would keep
- * their lag without a word. */
+/* Without --topic, only partitions with an offset move. The others keep their
+ * lag, so a note counts them. */
 static void reset_tell_left_out(struct reset *reset,
                                 const struct group_changed *group)
 {

@@ -33,7 +33,8 @@ struct group_row {
 struct group_list {
     struct group_row *groups;
     size_t count;
-    bool has_markers; /* the lag of a group counts some */
+    bool checks_markers; /* only the table has a note about them */
+    bool has_markers;    /* the lag of some group counts transaction markers */
 };
 
 static int group_verb_compare(const void *a, const void *b)
@@ -145,9 +146,10 @@ static enum err group_verb_sum_batch(struct client *client,
         queries[i].name = rows[i].listed.group_id;
     }
     group_state_ask_many(client, queries, count, topics, &arena);
-    list->has_markers =
-        list->has_markers ||
-        group_state_counts_markers(client, queries, count, topics, &arena);
+    if (list->checks_markers && !list->has_markers) {
+        list->has_markers =
+            group_state_counts_markers(client, queries, count, topics, &arena);
+    }
     for (size_t i = 0; !err && i < count; i++) {
         struct group_query *it = &queries[i];
         struct arena scratch = {0};
@@ -241,7 +243,7 @@ static void group_verb_list_table(const struct group_list *list,
 
 int group_verb_list(const struct args *args)
 {
-    struct group_list list = {.count = 0};
+    struct group_list list = {.checks_markers = !args_has(args, "json")};
     struct cli cli = {.args = args};
 
     if (cli_open_client(&cli) &&

@@ -183,8 +183,8 @@ static void query_warn(const char *text)
 
 /* --- the sink for "format" --- */
 
-/* The warnings that wait, joined: the first line of a warning ends the answer.
- */
+/* The unsent warnings are joined, because the first line with a warning can end
+ * the answer. */
 static struct str query_warnings = {"", 0};
 static struct str query_sent_warnings = {"", 0};
 

@@ -59,6 +59,24 @@ void rewrite_replace(struct rewrite *r, size_t at, const char *text)
     r->is_changed = true;
 }
 
+int rewrite_evaluate(const struct rewrite *r, const char *expression,
+                     int64_t *whole)
+{
+    const char *text = arena_printf(r->arena, "select %s", expression).ptr;
+    sqlite3_stmt *query = NULL;
+    int type = 0;
+
+    if (sqlite3_prepare_v2(r->db, text, -1, &query, NULL) == SQLITE_OK &&
+        sqlite3_step(query) == SQLITE_ROW) {
+        type = sqlite3_column_type(query, 0);
+    }
+    if (type != 0 && whole != NULL) {
+        *whole = sqlite3_column_int64(query, 0);
+    }
+    sqlite3_finalize(query);
+    return type;
+}
+
 void rewrite_fail(struct rewrite *r, size_t at, const char *message)
 {
     if (r->err == ERR_NONE) {

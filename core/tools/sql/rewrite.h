@@ -28,8 +28,8 @@ struct rewritten {
      * time itself, as max(committed_at) is. */
     bool *is_time;
     const char *warning; /* the first doubt about the query; empty: none */
-    /* The earliest time from which it asks for a date() or datetime() of a time
-     * column; INT64_MIN: there is none. */
+    /* The earliest lower limit that the query sets for date() or datetime() of
+     * a time column; INT64_MIN: it sets none. */
     int64_t earliest_ms;
     struct decimal_watch watch;
     struct records_fields fields; /* the hidden columns that text names */

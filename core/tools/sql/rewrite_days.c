@@ -64,33 +64,25 @@ static bool days_is_constant_day(const struct rewrite *r,
              term->type.width == TYPE_DATE_WIDTH));
 }
 
-/* False: the term is no constant time. */
+/* False: the term is not a constant time. */
 static bool days_evaluate(struct rewrite *r, const struct term *term,
                           int64_t *ms)
 {
-    sqlite3_stmt *query = NULL;
-    bool is_time = days_is_constant(r, term) &&
-                   sqlite3_prepare_v2(
-                       r->db,
-                       arena_printf(r->arena, "select time_number(%.*s, 1, 0)",
-                                    STR_ARG(rewrite_text(r, term)))
-                           .ptr,
-                       -1, &query, NULL) == SQLITE_OK &&
-                   sqlite3_step(query) == SQLITE_ROW &&
-                   sqlite3_column_type(query, 0) == SQLITE_INTEGER;
-
-    *ms = is_time ? sqlite3_column_int64(query, 0) : 0;
-    sqlite3_finalize(query);
-    return is_time;
+    return days_is_constant(r, term) &&
+           rewrite_evaluate(r,
+                            arena_printf(r->arena, "time_number(%.*s, 1, 0)",
+                                         STR_ARG(rewrite_text(r, term)))
+                                .ptr,
+                            ms) == SQLITE_INTEGER;
 }
 
-/* The query asks for values of `term` from `from` on. */
+/* Notes and checks `from`, the lower limit that the query sets for `term`. */
 static void days_check_start(struct rewrite *r, const struct term *term,
                              const struct term *from, bool is_equal)
 {
     const char *text = rewrite_string(r, from);
     bool is_day = term->type.width == TYPE_DATE_WIDTH;
-    int64_t ms;
+    int64_t ms = 0;
 
     if (term->type.kind != TYPE_STAMP || !term->type.is_made ||
         days_is_constant(r, term)) {

@@ -372,21 +372,16 @@ void doubt_call(struct rewrite *r, struct token function,
     }
 }
 
-/* Asks SQLite, except about those that need a number as their time. */
-static bool doubt_is_modifier(struct rewrite *r, const char *text)
+/* Tries a string constant on a date. Three modifiers work only on numbers. */
+static bool doubt_is_modifier(struct rewrite *r, struct token modifier)
 {
-    struct token word = {TOKEN_WORD, str_of(text)};
-    sqlite3_stmt *call = NULL;
-    bool is_unknown =
-        !token_is(word, "unixepoch julianday auto") &&
-        sqlite3_prepare_v2(r->db, "select date('2026-01-31', ?)", -1, &call,
-                           NULL) == SQLITE_OK &&
-        sqlite3_bind_text(call, 1, text, -1, SQLITE_STATIC) == SQLITE_OK &&
-        sqlite3_step(call) == SQLITE_ROW &&
-        sqlite3_column_type(call, 0) == SQLITE_NULL;
+    struct token word = {TOKEN_WORD, token_value(modifier, r->arena)};
+    const char *call = arena_printf(r->arena, "date('2026-01-31', %.*s)",
+                                    STR_ARG(modifier.text))
+                           .ptr;
 
-    sqlite3_finalize(call);
-    return !is_unknown;
+    return token_is(word, "unixepoch julianday auto") ||
+           rewrite_evaluate(r, call, NULL) != SQLITE_NULL;
 }
 
 void doubt_modifiers(struct rewrite *r, const struct term *modifiers)
@@ -394,7 +389,8 @@ void doubt_modifiers(struct rewrite *r, const struct term *modifiers)
     for (const struct term *at = modifiers; at != NULL; at = at->next) {
         const char *text = rewrite_string(r, at);
 
-        if (text != NULL && !doubt_is_modifier(r, text)) {
+        if (text != NULL &&
+            !doubt_is_modifier(r, rewrite_token(r, at->first))) {
             rewrite_warn(r,
                          arena_printf(r->arena,
                                       "SQLite does not know the modifier "

@@ -1,10 +1,10 @@
 /* rewrite_private.h - shared by the files of rewrite.h.
  *
  * rewrite.c holds the tokens and the insertions. rewrite_select.c reads queries
- * and resolves names, rewrite_expr.c reads expressions, and rewrite_times.c
- * decides what to convert, and rewrite_doubts.c when to warn. SQLite has
- * accepted the query before, so the readers check no syntax and skip the
- * keywords that do not matter here. */
+ * and resolves names, and rewrite_expr.c reads expressions. The other files
+ * decide what to convert and when to warn. SQLite has accepted the query
+ * before, so the readers check no syntax and skip the keywords that do not
+ * matter here. */
 #ifndef SQL_REWRITE_PRIVATE_H
 #define SQL_REWRITE_PRIVATE_H
 
@@ -121,6 +121,10 @@ void rewrite_wrap(struct rewrite *r, const struct term *term,
                   const char *before, const char *after);
 /* The text of the expression, with the insertions so far. */
 struct str rewrite_text(const struct rewrite *r, const struct term *term);
+/* Has SQLite compute a constant expression. Returns the type of its value, such
+ * as SQLITE_NULL; 0 after an error. whole: gets the value; may be NULL. */
+int rewrite_evaluate(const struct rewrite *r, const char *expression,
+                     int64_t *whole);
 /* Replaces the token at this position. */
 void rewrite_replace(struct rewrite *r, size_t at, const char *text);
 /* Fails the query at this token, unless it has failed before. */

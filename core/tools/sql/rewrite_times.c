@@ -660,11 +660,10 @@ static bool type_is_no_date(struct rewrite *r, struct token function,
                             const struct term *arguments)
 {
     sqlite3_str *text = sqlite3_str_new(r->db);
-    sqlite3_stmt *call = NULL;
     const struct term *at = arguments;
     bool is_null;
 
-    sqlite3_str_appendf(text, "select %s(", function.text.ptr);
+    sqlite3_str_appendf(text, "%s(", function.text.ptr);
     for (; at != NULL && at->first == at->last &&
            rewrite_token(r, at->first).kind == TOKEN_STRING;
          at = at->next) {
@@ -674,11 +673,7 @@ static bool type_is_no_date(struct rewrite *r, struct token function,
     }
     sqlite3_str_appendall(text, ")");
     is_null = at == NULL && sqlite3_str_errcode(text) == SQLITE_OK &&
-              sqlite3_prepare_v2(r->db, sqlite3_str_value(text), -1, &call,
-                                 NULL) == SQLITE_OK &&
-              sqlite3_step(call) == SQLITE_ROW &&
-              sqlite3_column_type(call, 0) == SQLITE_NULL;
-    sqlite3_finalize(call);
+              rewrite_evaluate(r, sqlite3_str_value(text), NULL) == SQLITE_NULL;
     sqlite3_free(sqlite3_str_finish(text));
     return is_null;
 }

@@ -167,7 +167,7 @@ def run(folder, *args):
     (f"(select max(value) as m from {CONFIGS} 1 group by topic) where m", 2,
      None),
 
-    (f"{DAY} >= ago('1s')", 0, "that day is missing"),
+    (f"{DAY} >= now()", 0, "that day is missing"),
     (f"{DAY} between '2020-01-01 02:00' and '2020-01-01 06:00'", 0,
      "that day is missing"),
     (f"{DAY} between '2020-01-01 00:00' and now()", 1, None),
