@@ -219,6 +219,7 @@ create unique index temp.plugin_stats_key on plugin_stats (
 -- @verb live.pipelines
 -- @right ACL_ALTER
 -- @merge on conflict do update set
+--     sources = ifnull(sources, excluded.sources),
 --     lag = lag + excluded.lag,
 --     leaderless =
 --         max(leaderless - (excluded.partitions - excluded.leaderless), 0),
@@ -236,6 +237,7 @@ create unique index temp.plugin_stats_key on plugin_stats (
 --     skipped = iif(broker is null, excluded.skipped, skipped),
 --     dead_letters = iif(broker is null, excluded.dead_letters, dead_letters),
 --     missed = iif(broker is null, excluded.missed, missed),
+--     late = iif(broker is null, excluded.late, late),
 --     restarts = iif(broker is null, excluded.restarts, restarts),
 --     state_keys = iif(broker is null, excluded.state_keys, state_keys),
 --     memory_bytes = iif(broker is null, excluded.memory_bytes, memory_bytes);
@@ -266,7 +268,9 @@ create temp table pipelines (
     restarts integer,
     state_keys integer,
     memory_bytes integer,
-    memory_limit_bytes integer
+    memory_limit_bytes integer,
+    sources text,
+    late integer
 );
 
 -- core/tools/client/mirror_rows.c merges the rows, as for `mirror status`.

@@ -112,7 +112,7 @@ static int32_t auto_balance_inherit(const struct topics *topics,
     const struct pipeline *owner =
         pipelines_find_owner(topics->pipelines, topic->name);
     const struct topic *source =
-        owner == NULL ? NULL : topics_find(topics, owner->from);
+        owner == NULL ? NULL : topics_find(topics, owner->sources[0]);
 
     if (source == NULL || (pipeline_writes(owner, topic->name) &&
                            (topic->replication_factor == TOPIC_FACTOR_BY_HAND ||

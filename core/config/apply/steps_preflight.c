@@ -74,7 +74,7 @@ static struct preflight_topic *preflight_topic(struct preflight *preflight,
     found->exists = topic != NULL;
     if (step_sets_view(step) || step->pipeline != NULL) {
         struct step source = {.topic = step->pipeline != NULL
-                                           ? step->pipeline->from
+                                           ? step->pipeline->sources[0]
                                            : step->view_of,
                               .declared_partitions = step->declared_partitions};
 
@@ -121,7 +121,7 @@ static void preflight_add(struct preflight *preflight, struct step *step,
     job->step = step;
     job->here.spec = spec;
     job->here.topic =
-        step->pipeline != NULL ? step->pipeline->from : step->topic;
+        step->pipeline != NULL ? step->pipeline->sources[0] : step->topic;
     job->here.partitions = preflight_topic(preflight, step)->partitions;
     list_push(&preflight->waiting, &job->node);
 }

@@ -243,7 +243,7 @@ static void builder_link(struct builder *b, struct dataflow_node *node)
 
         *ARRAY_PUSH_LEAN(b->arena, from->edges, from->edges_count) =
             (struct dataflow_edge){link->role, from == node ? other : node};
-        if (link->role == LINEAGE_SOURCE) {
+        if (link->role == LINEAGE_SOURCE && node->resource == RESOURCE_VIEW) {
             node->source = other;
         }
     }

@@ -32,7 +32,7 @@ struct dataflow_node {
     bool has_processor;
     bool filters;      /* a view with `where`, or with plugins besides masks */
     struct str select; /* of a view, as a JSON array; empty: it has none */
-    struct dataflow_node *source; /* of a view or a pipeline */
+    struct dataflow_node *source; /* of a view */
     struct dataflow_edge *edges;  /* to the nodes that get its records */
     size_t edges_count;
     struct lineage lineage; /* private */

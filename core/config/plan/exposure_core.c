@@ -339,20 +339,33 @@ static void survey_view(struct survey *s, const struct dataflow_node *view)
     }
 }
 
+/* A masked copy is like a view of its source. */
+static void survey_copies(struct survey *s, const struct dataflow_node *topic)
+{
+    for (size_t i = 0; i < topic->edges_count; i++) {
+        const struct dataflow_node *reader = topic->edges[i].to;
+
+        if (reader->resource != RESOURCE_PIPELINE || reader->has_processor) {
+            continue;
+        }
+        for (size_t j = 0; j < reader->edges_count; j++) {
+            survey_masks(s, reader->edges[j].to, topic);
+        }
+    }
+}
+
 static void survey_node(struct survey *s, const struct dataflow_node *node)
 {
     if (node->resource == RESOURCE_TOPIC) {
         survey_masks(s, node, node);
-    } else if (node->source == NULL || !survey_enforces(s)) {
-        return; /* it is deleted, or everybody may read its source */
-    } else if (node->resource == RESOURCE_VIEW) {
+    }
+    if (!survey_enforces(s)) {
+        return; /* everybody may read each source */
+    }
+    if (node->resource == RESOURCE_TOPIC) {
+        survey_copies(s, node);
+    } else if (node->source != NULL) {
         survey_view(s, node);
-    } else if (!node->has_processor &&
-               node->source->resource == RESOURCE_TOPIC) {
-        /* A masked copy is like a view of its source. */
-        for (size_t i = 0; i < node->edges_count; i++) {
-            survey_masks(s, node->edges[i].to, node->source);
-        }
     }
 }
 

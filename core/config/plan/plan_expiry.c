@@ -27,16 +27,15 @@ static void expiry_add(struct look_expiry *expiry, struct expiry_check check,
     }
 }
 
-/* item: NULL if the pipeline does not change. */
-static void expiry_list_pipeline(struct look_expiry *expiry,
-                                 const struct pipeline *pipeline,
-                                 struct plan_item *item)
+static void expiry_list_source(struct look_expiry *expiry,
+                               const struct pipeline *pipeline,
+                               struct str source, struct plan_item *item)
 {
     struct expiry_check check = {
         .group = arena_printf(expiry->arena, PIPELINE_ID_PREFIX "%.*s",
                               STR_ARG(pipeline->name)),
-        .reads = pipeline->from,
-        .stored = plan_look_find_stored(expiry->look, pipeline->from),
+        .reads = source,
+        .stored = plan_look_find_stored(expiry->look, source),
         .pipeline = pipeline};
     bool pauses =
         item != NULL && pipeline->is_paused && !plan_item_is_new(item);
@@ -49,6 +48,16 @@ static void expiry_list_pipeline(struct look_expiry *expiry,
     for (; check.target < pipeline->targets_count; check.target++) {
         check.kept_in = pipeline->targets[check.target];
         expiry_add(expiry, check, EXPIRY_OUTPUT, item);
+    }
+}
+
+/* item: NULL if the pipeline does not change. */
+static void expiry_list_pipeline(struct look_expiry *expiry,
+                                 const struct pipeline *pipeline,
+                                 struct plan_item *item)
+{
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        expiry_list_source(expiry, pipeline, pipeline->sources[i], item);
     }
 }
 

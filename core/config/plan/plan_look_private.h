@@ -69,7 +69,8 @@ struct look_sample {
     const struct look_topic *used;
     int64_t records; /* of the whole topic */
     struct plugin_context context;
-    int32_t partition; /* that is being read */
+    struct plugin_topics pipeline; /* of a processor that it opens */
+    int32_t partition;             /* that is being read */
     struct peek peek;
     bool is_over;
     bool lacks_older;         /* it has left out older records */
@@ -245,7 +246,7 @@ bool plan_processor_is_tried(const struct plan_look *look,
                              const struct plan_item *item);
 /* The stored topics that a pipeline reads; NULL: it does not exist yet. */
 struct look_inputs {
-    const struct look_topic *source;
+    const struct look_topic *sources[PIPELINE_SOURCES_MAX];
     const struct look_topic *lookups[PIPELINE_LOOKUPS_MAX];
     const struct exposure_side *after; /* the plan */
 };

@@ -55,7 +55,12 @@ static void plan_refuse(const struct plan_work *work, struct plan_item *item,
 static bool plan_has_same_route(const struct pipeline *a,
                                 const struct pipeline *b)
 {
-    for (int32_t i = 0; str_eq(a->from, b->from) && i < a->targets_count; i++) {
+    bool shares_source = false;
+
+    for (int32_t i = 0; i < a->sources_count; i++) {
+        shares_source |= pipeline_has_source(b, a->sources[i]);
+    }
+    for (int32_t i = 0; shares_source && i < a->targets_count; i++) {
         if (pipeline_writes(b, a->targets[i])) {
             return true;
         }
@@ -191,6 +196,7 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     }
     if (!work->input->is_for_broker &&
         (state_allows_pipelines(state, &why) ||
+         state_allows_sources(state, pipeline, &why) ||
          plan_check_level(state, wanted->processor, &why) ||
          pipeline_check(&work->graph, pipeline, &why) ||
          (now == NULL && plan_check_mirrors(work, pipeline, &why)) ||

@@ -37,7 +37,8 @@ static void plan_pipeline_values(struct str definition, struct arena *arena,
     struct pipeline p;
     bool is_valid = pipeline_read(STR_NULL, definition, arena, &p);
 
-    *out++ = is_valid ? p.from : STR_LIT("");
+    *out++ = is_valid ? plan_names_text(p.sources, p.sources_count, arena)
+                      : STR_LIT("");
     *out++ = is_valid ? plan_names_text(p.targets, p.targets_count, arena)
                       : STR_LIT("");
     *out++ = plan_names_text(p.lookups, is_valid ? p.lookups_count : 0, arena);

@@ -36,6 +36,8 @@ struct probe {
     const struct pipeline *pipeline;
     struct look_feed feed;
     struct look_plugin plugin;
+    bool is_stopped;    /* the trial must end */
+    bool lacks_records; /* of a source */
     struct processor *processor;
     struct processor_target targets[PIPELINE_TARGETS_MAX];
     struct processor_lookup lookups[PIPELINE_LOOKUPS_MAX];
@@ -91,6 +93,7 @@ bool plan_processor_is_tried(const struct plan_look *look,
     wanted = item->pipeline.wanted->pipeline;
     now = pipelines_find(look->state.topics.pipelines, item->name);
     differs = now == NULL || item->plugins_count > 0 ||
+              now->sources_count != wanted->sources_count ||
               now->targets_count != wanted->targets_count ||
               now->lookups_count != wanted->lookups_count;
     for (int32_t i = 0; !differs && !str_is_null(pipeline_topic_at(now, i));
@@ -208,7 +211,8 @@ static bool probe_take_record(struct look_feed *feed,
         probe->out->keeps_times[result.emits[i].target] |=
             result.emits[i].record.timestamp <= input->timestamp_ms;
     }
-    return probe_count(probe, &result, false);
+    probe->is_stopped = !probe_count(probe, &result, false);
+    return !probe->is_stopped;
 }
 
 static bool probe_take_copy(struct look_feed *feed,
@@ -325,7 +329,8 @@ static bool probe_open(struct probe *probe, struct look_sample *sample,
             pipeline->targets[i],
             probe_count_partitions(sample->look, pipeline->targets[i])};
     }
-    sample->context.topic = pipeline->from;
+    sample->context.topic = pipeline->sources[0];
+    sample->pipeline = settings_topics_of(pipeline);
     sample->context.principal = probe->feed.user.name;
     if (!plan_sample_open(
             sample, plugin,
@@ -345,9 +350,8 @@ static bool probe_has_whole_state(const struct probe *probe)
     struct str topic = arena_printf(probe->arena, "%s" PIPELINE_STATE_SUFFIX,
                                     probe->pipeline->name.ptr);
 
-    return !probe->feed.lacks_older && !probe->feed.has_gaps &&
-           probe->partial_lookups == 0 && !probe->pipeline->starts_at_end &&
-           !probe->pipeline->is_paused &&
+    return !probe->lacks_records && probe->partial_lookups == 0 &&
+           !probe->pipeline->starts_at_end && !probe->pipeline->is_paused &&
            topics_find(&state->topics, topic) == NULL &&
            offsets_find_group(&state->offsets, probe->feed.client_id) == NULL;
 }
@@ -421,8 +425,36 @@ static void probe_report(struct probe *probe, struct plan_item *item,
     plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
 }
 
+/* One source after the other, because timers run only at the end. */
+static void probe_feed_sources(struct probe *probe,
+                               const struct look_inputs *inputs,
+                               struct look_sample *sample)
+{
+    struct look_feed *feed = &probe->feed;
+
+    for (int32_t i = 0;
+         !probe->is_stopped && i < probe->pipeline->sources_count; i++) {
+        struct str name = probe->pipeline->sources[i];
+
+        if (inputs->sources[i] == NULL) {
+            continue;
+        }
+        sample->context.topic = name;
+        sample->context.decoder =
+            plan_look_decoder(feed->look, inputs->sources[i]->topic->name);
+        leaks_begin_input(&probe->leaks, name);
+        plan_matches_feed(feed, inputs->sources[i], name);
+        probe->lacks_records |= feed->lacks_older || feed->has_gaps;
+        if (feed->why.text[0] != '\0') {
+            sample->why = feed->why;
+        }
+    }
+}
+
+/* first: a source that exists. */
 static void probe_run(struct probe *probe, const struct look_inputs *inputs,
-                      struct plan_item *item, bool has_named_topic)
+                      const struct look_topic *first, struct plan_item *item,
+                      bool has_named_topic)
 {
     struct look_sample sample;
 
@@ -436,14 +468,12 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
                                    STR_ARG(probe->pipeline->lookups[i])));
         }
     }
-    sample = plan_sample_begin(probe->feed.look, inputs->source);
+    sample = plan_sample_begin(probe->feed.look, first);
     probe->state = store_new();
     probe->feed.take = probe_take_record;
-    leaks_begin_input(&probe->leaks, probe->pipeline->from);
     if (probe_open(probe, &sample, item->pipeline.wanted->processor->items)) {
-        plan_matches_feed(&probe->feed, inputs->source, probe->pipeline->from);
+        probe_feed_sources(probe, inputs, &sample);
         probe_run_timers(probe);
-        sample.why = probe->feed.why;
     }
     if (probe->out->records > 0) {
         probe_report(probe, item, has_named_topic);
@@ -458,6 +488,18 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
     store_free(probe->state);
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
         lookup_table_free(probe->lookups[i].rows);
+    }
+}
+
+static void probe_run_copy(struct probe *probe,
+                           const struct look_inputs *inputs)
+{
+    probe->feed.take = probe_take_copy;
+    for (int32_t i = 0; i < probe->pipeline->sources_count; i++) {
+        if (inputs->sources[i] != NULL) {
+            plan_matches_feed(&probe->feed, inputs->sources[i],
+                              probe->pipeline->sources[i]);
+        }
     }
 }
 
@@ -484,18 +526,27 @@ static void probe_try(struct probe *probe, const struct principal *caller,
 {
     bool has_script = item->pipeline.wanted->processor->count > 0;
     struct principal user = probe->feed.user;
+    const struct look_topic *first = NULL;
 
+    for (int32_t i = 0; first == NULL && i < probe->pipeline->sources_count;
+         i++) {
+        first = inputs->sources[i];
+    }
+    if (first == NULL) {
+        return;
+    }
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
         probe_check_rights(probe, caller, inputs->lookups[i]);
     }
-    probe_check_rights(probe, caller, inputs->source);
+    for (int32_t i = 0; i < probe->pipeline->sources_count; i++) {
+        probe_check_rights(probe, caller, inputs->sources[i]);
+    }
     probe->feed.user.roles_count = authorizer_roles(
         inputs->after->auth, &user, probe->arena, &probe->feed.user.roles);
     if (str_is_null(probe->out->unknown) && has_script) {
-        probe_run(probe, inputs, item, has_named_topic);
+        probe_run(probe, inputs, first, item, has_named_topic);
     } else if (str_is_null(probe->out->unknown)) {
-        probe->feed.take = probe_take_copy;
-        plan_matches_feed(&probe->feed, inputs->source, probe->pipeline->from);
+        probe_run_copy(probe, inputs);
     }
     if (has_script &&
         (probe->out->records > 0 || !str_is_null(probe->out->unknown))) {
@@ -519,7 +570,8 @@ void plan_processor_try(const struct plan_look *look,
         .feed = {.look = look,
                  .client_id = id,
                  .user = user,
-                 .shares = items * (size_t)(1 + wanted->lookups_count)},
+                 .shares = items * (size_t)(wanted->sources_count +
+                                            wanted->lookups_count)},
         .leaks = {.after = inputs->after, .feed = &probe.feed},
         .may_quote = true,
         .out = ARENA_NEW(arena, struct plan_run),
@@ -533,9 +585,7 @@ void plan_processor_try(const struct plan_look *look,
     for (int32_t i = 0; i < wanted->targets_count; i++) {
         probe.formats[i] = plan_formats_of(look, wanted->targets[i], arena);
     }
-    if (inputs->source != NULL) {
-        probe_try(&probe, caller, inputs, item, has_named_topic);
-    }
+    probe_try(&probe, caller, inputs, item, has_named_topic);
     for (int32_t i = 0; i < wanted->targets_count; i++) {
         plan_formats_warn(&probe.formats[i], item, arena);
     }

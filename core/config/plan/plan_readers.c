@@ -241,9 +241,13 @@ static void readers_check_pipeline(struct readers *r,
     struct str owner =
         arena_printf(r->arena, "the pipeline %s", pipeline->name.ptr);
     struct readers lookup = *r;
+    bool is_reader = false;
 
     lookup.input = SCRIPT_LOOKUP;
-    if (map_find(&r->sources, pipeline->from) != NULL) {
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        is_reader |= map_find(&r->sources, pipeline->sources[i]) != NULL;
+    }
+    if (is_reader) {
         readers_check_plugin(r, "processor", owner, wanted,
                              &pipeline->processor);
     }

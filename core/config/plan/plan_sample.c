@@ -90,6 +90,7 @@ bool plan_sample_open(struct look_sample *sample,
     struct plugin_spec spec = settings_plugin_spec(
         sample->look->settings, sample->context.topic, plugin, partitions);
 
+    spec.pipeline = sample->pipeline;
     out->look = sample->look;
     out->words = plugin->spec.words;
     out->options = arena_str(&out->asked.arena, plugin->spec.options);

@@ -118,32 +118,38 @@ static bool usage_is_tried(const struct plan_item *item)
             item->plugins_count > 0);
 }
 
+static int32_t usage_count_sources(const struct plan_item *item)
+{
+    return item->kind == PLAN_PIPELINE
+               ? item->pipeline.wanted->pipeline->sources_count
+               : 0;
+}
+
 /* The existing topic that a pipeline begins to read, also through a view. */
 static const struct topic *usage_new_source(const struct usage *usage,
-                                            const struct plan_item *item)
+                                            const struct plan_item *item,
+                                            int32_t place)
 {
-    const struct pipeline *now;
-    struct str from;
+    struct str source = item->pipeline.wanted->pipeline->sources[place];
+    const struct pipeline *now =
+        pipelines_find(usage->look->state.topics.pipelines, item->name);
 
-    if (item->kind != PLAN_PIPELINE) {
-        return NULL;
-    }
-    from = item->pipeline.wanted->pipeline->from;
-    now = pipelines_find(usage->look->state.topics.pipelines, item->name);
-    return now != NULL && str_eq(now->from, from)
+    return now != NULL && pipeline_has_source(now, source)
                ? NULL
-               : plan_look_find_stored(usage->look, from);
+               : plan_look_find_stored(usage->look, source);
 }
 
 static struct look_inputs usage_add_inputs(struct usage *usage,
                                            const struct plan_item *item)
 {
     const struct pipeline *pipeline = item->pipeline.wanted->pipeline;
-    const struct topic *topic =
-        plan_look_find_stored(usage->look, pipeline->from);
-    struct look_inputs inputs = {
-        .source = topic == NULL ? NULL : usage_add(usage, topic)};
+    struct look_inputs inputs = {0};
+    const struct topic *topic;
 
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        topic = plan_look_find_stored(usage->look, pipeline->sources[i]);
+        inputs.sources[i] = topic == NULL ? NULL : usage_add(usage, topic);
+    }
     for (int32_t i = 0; i < pipeline->lookups_count; i++) {
         topic = plan_look_find_stored(usage->look, pipeline->lookups[i]);
         inputs.lookups[i] = topic == NULL ? NULL : usage_add(usage, topic);
@@ -152,22 +158,22 @@ static struct look_inputs usage_add_inputs(struct usage *usage,
 }
 
 /* Counts offsets, so hidden and compacted records count too. A deleted
- * pipeline of the same name may have left offsets. */
-static void usage_count_backlog(struct usage *usage, struct plan_item *item,
-                                const struct look_topic *used)
+ * pipeline of the same name may have left offsets. -1: it is unknown. */
+static int64_t usage_count_unread(struct usage *usage,
+                                  const struct pipeline *pipeline,
+                                  int32_t place, const struct look_topic *used)
 {
-    const struct pipeline *pipeline = item->pipeline.wanted->pipeline;
     struct str group = arena_printf(&usage->arena, PIPELINE_ID_PREFIX "%s",
                                     pipeline->name.ptr);
     int64_t backlog = 0;
 
     for (int32_t i = 0; i < used->topic->partitions_count; i++) {
         const struct look_partition *p = &used->partitions[i];
-        const struct offset *done =
-            state_find_offset(&usage->look->state, group, pipeline->from, i);
+        const struct offset *done = state_find_offset(
+            &usage->look->state, group, pipeline->sources[place], i);
 
         if (p->disk == NULL) {
-            return;
+            return -1;
         }
         if (done != NULL) {
             backlog += MAX(p->end - MAX(done->offset, p->start), (int64_t)0);
@@ -175,7 +181,26 @@ static void usage_count_backlog(struct usage *usage, struct plan_item *item,
             backlog += p->end - p->start;
         }
     }
-    item->pipeline.backlog = backlog;
+    return backlog;
+}
+
+static void usage_count_backlog(struct usage *usage, struct plan_item *item)
+{
+    for (int32_t i = 0; i < usage_count_sources(item); i++) {
+        const struct topic *source = usage_new_source(usage, item, i);
+        int64_t unread;
+
+        if (source == NULL) {
+            continue;
+        }
+        unread = usage_count_unread(usage, item->pipeline.wanted->pipeline, i,
+                                    usage_add(usage, source));
+        if (unread < 0) {
+            item->pipeline.backlog = -1;
+            return;
+        }
+        item->pipeline.backlog = MAX(item->pipeline.backlog, 0) + unread;
+    }
 }
 
 static int32_t usage_count_queues(const struct plan_item *item)
@@ -209,10 +234,13 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
     const struct topic *topic =
         topics_find(&usage->look->state.topics,
                     item->kind == PLAN_VIEW ? item->view.source : item->name);
-    const struct topic *source = usage_new_source(usage, item);
 
-    if (source != NULL) {
-        (void)usage_add(usage, source);
+    for (int32_t i = 0; i < usage_count_sources(item); i++) {
+        const struct topic *source = usage_new_source(usage, item, i);
+
+        if (source != NULL) {
+            (void)usage_add(usage, source);
+        }
     }
     if (plan_processor_is_tried(usage->look, item)) {
         (void)usage_add_inputs(usage, item);
@@ -509,11 +537,7 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
         plan_loss_sum(usage.changes.defaults->loss, arena);
     }
     for (size_t i = 0; i < count; i++) {
-        const struct topic *source = usage_new_source(&usage, &items[i]);
-
-        if (source != NULL) {
-            usage_count_backlog(&usage, &items[i], usage_add(&usage, source));
-        }
+        usage_count_backlog(&usage, &items[i]);
     }
     for (size_t i = 0; i < count; i++) {
         struct str topic = plan_item_stored_topic(&items[i]);

@@ -191,6 +191,7 @@ struct settings_owner {
     enum resource resource;
     struct str topic;   /* whose records the plugin gets; null for groups */
     int32_t partitions; /* of that topic; -1: defaults.partitions */
+    const struct pipeline *pipeline; /* NULL for other resources */
 };
 
 /* Whether it declares a partitioner or a shadow, also as false. */
@@ -472,6 +473,8 @@ void settings_describe_plugin(struct settings_plugin *plugin,
                               const struct plugin_manifest *manifest,
                               struct arena *arena);
 
+/* For the init() of its processor. pipeline: may be NULL. */
+struct plugin_topics settings_topics_of(const struct pipeline *pipeline);
 /* All that a broker gives a plugin when it loads it. topic: may be null. */
 struct plugin_spec settings_plugin_spec(const struct settings *settings,
                                         struct str topic,

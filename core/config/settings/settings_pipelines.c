@@ -91,19 +91,17 @@ static int32_t pipelines_take_names(struct pipeline_taken *p, int field,
 static void pipelines_take_topics(struct pipeline_taken *p,
                                   struct pipeline *out)
 {
-    const struct str *from;
-
-    (void)pipelines_take_names(p, PIPELINE_FIELD_FROM, 1, &from);
-    out->from = from[0];
+    out->sources_count = pipelines_take_names(
+        p, PIPELINE_FIELD_FROM, PIPELINE_SOURCES_MAX, &out->sources);
     out->targets_count = pipelines_take_names(
         p, PIPELINE_FIELD_TO, PIPELINE_TARGETS_MAX, &out->targets);
     out->lookups_count = pipelines_take_names(
         p, PIPELINE_FIELD_LOOKUP, PIPELINE_LOOKUPS_MAX, &out->lookups);
-    if (!p->is_wrong && (str_is_null(out->from) || out->targets_count == 0)) {
+    if (!p->is_wrong && (out->sources_count == 0 || out->targets_count == 0)) {
         complaint_add(&p->work->complaints, p->table->place, p->path,
                       "needs a %s = \"TOPIC\"",
-                      str_is_null(out->from) ? "source: add from"
-                                             : "target: add to");
+                      out->sources_count == 0 ? "source: add from"
+                                              : "target: add to");
         p->is_wrong = true;
     }
 }
@@ -113,7 +111,7 @@ static void pipelines_take_processor(struct pipeline_taken *p,
                                      struct settings_pipeline *out)
 {
     const struct settings_topic *source =
-        settings_find_topic(p->work->out, pipeline->from);
+        settings_find_topic(p->work->out, pipeline->sources[0]);
 
     out->source_partitions = source == NULL ? -1 : source->partitions;
     settings_check_processor(p->work, &p->slots[PIPELINE_FIELD_PROCESSOR], out);
@@ -131,7 +129,10 @@ static void pipelines_take_processor(struct pipeline_taken *p,
 static struct str pipelines_write(const struct pipeline *p, struct arena *arena)
 {
     return JSON_PRINT(
-        arena, JSON_TEXT("from", p->from),
+        arena,
+        p->sources_count == 1
+            ? JSON_TEXT("from", p->sources[0])
+            : JSON_TEXTS("from", p->sources, p->sources_count),
         JSON_TEXTS("to", p->targets, p->targets_count),
         JSON_IF(p->lookups_count > 0,
                 JSON_TEXTS("lookup", p->lookups, p->lookups_count)),

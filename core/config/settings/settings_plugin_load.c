@@ -135,20 +135,21 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
 struct settings_owner settings_topic_owner(const struct settings_topic *topic)
 {
     return (struct settings_owner){RESOURCE_TOPIC, str_of(topic->name),
-                                   topic->partitions};
+                                   topic->partitions, NULL};
 }
 
 struct settings_owner settings_view_owner(const struct settings_view *view)
 {
     return (struct settings_owner){RESOURCE_VIEW, str_of(view->name),
-                                   view->source_partitions};
+                                   view->source_partitions, NULL};
 }
 
 struct settings_owner
 settings_pipeline_owner(const struct settings_pipeline *pipeline)
 {
-    return (struct settings_owner){RESOURCE_PIPELINE, pipeline->pipeline->from,
-                                   pipeline->source_partitions};
+    return (struct settings_owner){
+        RESOURCE_PIPELINE, pipeline->pipeline->sources[0],
+        pipeline->source_partitions, pipeline->pipeline};
 }
 
 /* The partitions that the settings give the owner's topic. */
@@ -157,6 +158,15 @@ static int32_t load_partitions(const struct settings *settings,
 {
     return owner->partitions >= 0 ? owner->partitions
                                   : settings->defaults.partitions;
+}
+
+struct plugin_topics settings_topics_of(const struct pipeline *pipeline)
+{
+    return pipeline == NULL
+               ? (struct plugin_topics){0}
+               : (struct plugin_topics){pipeline->sources, pipeline->targets,
+                                        pipeline->sources_count,
+                                        pipeline->targets_count};
 }
 
 struct plugin_spec settings_plugin_spec(const struct settings *settings,
@@ -373,6 +383,7 @@ static void load_try(struct plugin_taken *p, bool is_new)
     size_t count = 0;
 
     spec.complaints = &complaints;
+    spec.pipeline = settings_topics_of(p->owner.pipeline);
     if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
         settings_describe_plugin(p->out, plugin_program_manifest(program),
                                  &out->arena);

@@ -750,10 +750,8 @@ const struct setting settings_of_subject[SUBJECT_FIELDS] = {
 };
 
 const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
-    [PIPELINE_FIELD_FROM] = {.path = "from",
-                             .type = SETTING_TEXT,
-                             .example = "orders",
-                             .about = "The source: one topic or view."},
+    [PIPELINE_FIELD_FROM] = TEXTS("from", "{ \"orders\", \"payments\" }",
+                                  "The sources: up to 8 topics or views."),
     [PIPELINE_FIELD_TO] = TEXTS("to", "{ \"items\", \"large\" }",
                                 "The targets: up to 64 topics."),
     [PIPELINE_FIELD_PROCESSOR] =

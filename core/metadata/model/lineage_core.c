@@ -21,7 +21,9 @@ static void lineage_add_pipeline(struct lineage *list,
                                  const struct pipeline *pipeline,
                                  struct arena *arena)
 {
-    lineage_add(list, LINEAGE_SOURCE, pipeline->from, arena);
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        lineage_add(list, LINEAGE_SOURCE, pipeline->sources[i], arena);
+    }
     for (int32_t i = 0; i < pipeline->lookups_count; i++) {
         lineage_add(list, LINEAGE_LOOKUP, pipeline->lookups[i], arena);
     }

@@ -2,7 +2,7 @@
  *
  *   topic --> its dead letters
  *   source --> view
- *   source, lookups --> pipeline --> targets, its dead letters, its state
+ *   sources, lookups --> pipeline --> targets, its dead letters, its state
  *
  * The search for cycles, the guards of an apply and the warnings about masks
  * follow these links, so a new way to pass records on must be added here.

@@ -1,6 +1,7 @@
 /* pipeline_check_core.c - see pipeline_check_core.h. */
 #include "metadata/model/pipeline_check_core.h"
 
+#include "base/array.h"
 #include "metadata/model/lineage_core.h"
 
 #define CHECK_STATE_NEEDS                                                      \
@@ -10,11 +11,19 @@
 /* The largest entry of a state fits. */
 enum { CHECK_STATE_BATCH_BYTES = 1 << 20 };
 
+/* A pipeline, and one of its sources. */
+struct check_reader {
+    const struct pipeline *pipeline;
+    struct str source;
+    struct str topic; /* the source, or the topic of that view */
+};
+
 struct check {
     const struct pipeline_graph *graph;
-    struct str goal;     /* the topic that closes a cycle */
-    struct str *sources; /* the topic that each pipeline reads */
-    struct map seen;     /* the topics that the search has reached */
+    struct str goal;              /* the topic that closes a cycle */
+    struct check_reader *readers; /* of the other pipelines' sources */
+    size_t readers_count;
+    struct map seen; /* the topics that the search has reached */
     struct arena arena;
     struct why *why;
 };
@@ -83,12 +92,15 @@ static struct str check_join(struct check *check, struct str name,
 
 /* --- cycles. Each search returns its path to the goal, or null. --- */
 
-static struct str check_source_of(const struct check *check,
-                                  const struct pipeline *pipeline)
+static struct check_reader check_reader_of(const struct check *check,
+                                           const struct pipeline *pipeline,
+                                           int32_t place)
 {
-    struct str source = pipeline_topic_of(check->graph, pipeline->from).view_of;
+    struct str source = pipeline->sources[place];
+    struct str view_of = pipeline_topic_of(check->graph, source).view_of;
 
-    return str_is_null(source) ? pipeline->from : source;
+    return (struct check_reader){pipeline, source,
+                                 str_is_null(view_of) ? source : view_of};
 }
 
 static struct str check_search_topic(struct check *check, struct str topic);
@@ -108,19 +120,20 @@ static struct str check_search_outputs(struct check *check,
 }
 
 static struct str check_search_pipeline(struct check *check,
-                                        const struct pipeline *pipeline)
+                                        const struct check_reader *reader)
 {
-    struct str path = check_search_outputs(check, lineage_pipeline(pipeline));
+    struct str path =
+        check_search_outputs(check, lineage_pipeline(reader->pipeline));
 
     if (str_is_null(path)) {
         return path;
     }
     path = arena_printf(&check->arena, "pipeline %s -> %.*s",
-                        pipeline->name.ptr, STR_ARG(path));
-    return str_eq(check_source_of(check, pipeline), pipeline->from)
+                        reader->pipeline->name.ptr, STR_ARG(path));
+    return str_eq(reader->topic, reader->source)
                ? path
                : arena_printf(&check->arena, "view %s -> %s",
-                              pipeline->from.ptr, path.ptr);
+                              reader->source.ptr, path.ptr);
 }
 
 static struct str check_search_topic(struct check *check, struct str topic)
@@ -133,9 +146,9 @@ static struct str check_search_topic(struct check *check, struct str topic)
     if (map_put(&check->seen, topic, check) != NULL) {
         return STR_NULL;
     }
-    for (int32_t i = 0; i < check->graph->count && str_is_null(path); i++) {
-        if (str_eq(check->sources[i], topic)) {
-            path = check_search_pipeline(check, check->graph->pipelines[i]);
+    for (size_t i = 0; i < check->readers_count && str_is_null(path); i++) {
+        if (str_eq(check->readers[i].topic, topic)) {
+            path = check_search_pipeline(check, &check->readers[i]);
         }
     }
     if (str_is_null(path)) {
@@ -152,23 +165,30 @@ static struct str check_search_topic(struct check *check, struct str topic)
                                             STR_ARG(topic), STR_ARG(path));
 }
 
-/* Searches from the pipeline, or without one from the goal's dead letters. */
-static enum err check_cycle(struct check *check, const struct pipeline *first)
+/* except: the name of a pipeline to leave out, or null. */
+static void check_list_readers(struct check *check, struct str except)
 {
-    const struct pipeline_graph *graph = check->graph;
-    struct str path;
+    for (int32_t i = 0; i < check->graph->count; i++) {
+        const struct pipeline *other = check->graph->pipelines[i];
 
-    check->sources =
-        arena_array(&check->arena, (size_t)graph->count, sizeof(struct str));
-    for (int32_t i = 0; i < graph->count; i++) {
-        if (first == NULL || !str_eq(graph->pipelines[i]->name, first->name)) {
-            check->sources[i] = check_source_of(check, graph->pipelines[i]);
+        for (int32_t j = 0;
+             !str_eq(other->name, except) && j < other->sources_count; j++) {
+            *ARRAY_PUSH_LEAN(&check->arena, check->readers,
+                             check->readers_count) =
+                check_reader_of(check, other, j);
         }
     }
-    path =
+}
+
+/* Searches from the reader, or without one from the goal's dead letters. */
+static enum err check_cycle(struct check *check,
+                            const struct check_reader *first)
+{
+    struct str path =
         first != NULL
             ? check_search_pipeline(check, first)
             : check_search_topic(check, check_join(check, check->goal, ".dlq"));
+
     map_fini(&check->seen);
     return str_is_null(path)
                ? ERR_NONE
@@ -239,7 +259,7 @@ static const char *check_topic(const struct check *check,
     if (topic.is_missing) {
         return "does not exist or is declared absent: declare it in topics";
     }
-    if (place == pipeline->targets_count + pipeline->lookups_count) {
+    if (place >= pipeline->targets_count + pipeline->lookups_count) {
         return NULL;
     }
     if (!str_is_null(topic.view_of)) {
@@ -299,8 +319,13 @@ enum err pipeline_check(const struct pipeline_graph *graph,
                        "a cluster can have %d pipelines: delete or merge some",
                        PIPELINES_MAX);
     }
-    check.goal = check_source_of(&check, pipeline);
-    err = err ? err : check_cycle(&check, pipeline);
+    check_list_readers(&check, name);
+    for (int32_t i = 0; !err && i < pipeline->sources_count; i++) {
+        struct check_reader reader = check_reader_of(&check, pipeline, i);
+
+        check.goal = reader.topic;
+        err = check_cycle(&check, &reader);
+    }
     for (int32_t i = 0;
          !err && !str_is_null(name = pipeline_topic_at(pipeline, i)); i++) {
         err = check_refuse(&check, "topic", name,
@@ -339,7 +364,11 @@ enum err pipeline_check_topic(const struct pipeline_graph *graph,
                 STR_ARG(name), pipeline->name.ptr);
         }
     }
-    err = topic->has_dead_letters ? check_cycle(&check, NULL) : ERR_NONE;
+    if (!topic->has_dead_letters) {
+        return ERR_NONE;
+    }
+    check_list_readers(&check, STR_NULL);
+    err = check_cycle(&check, NULL);
     arena_reset(&check.arena);
     return err;
 }

@@ -52,9 +52,11 @@ const struct pipeline *pipelines_find_owner(const struct pipelines *list,
 struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place)
 {
     int32_t lookup = place - pipeline->targets_count;
+    int32_t source = lookup - pipeline->lookups_count;
 
-    if (lookup >= pipeline->lookups_count) {
-        return lookup == pipeline->lookups_count ? pipeline->from : STR_NULL;
+    if (source >= 0) {
+        return source < pipeline->sources_count ? pipeline->sources[source]
+                                                : STR_NULL;
     }
     return lookup < 0 ? pipeline->targets[place] : pipeline->lookups[lookup];
 }
@@ -70,6 +72,11 @@ static bool pipeline_lists(const struct str *names, int32_t count,
     return false;
 }
 
+bool pipeline_has_source(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline_lists(pipeline->sources, pipeline->sources_count, topic);
+}
+
 bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic)
 {
     return pipeline_lists(pipeline->lookups, pipeline->lookups_count, topic);
@@ -77,7 +84,7 @@ bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic)
 
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic)
 {
-    return str_eq(pipeline->from, topic) ||
+    return pipeline_has_source(pipeline, topic) ||
            pipeline_lists(pipeline->targets, pipeline->targets_count, topic) ||
            pipeline_looks_up(pipeline, topic);
 }
@@ -113,9 +120,19 @@ static bool pipeline_read_member(struct str key,
                                  const struct jsonscan_value *value,
                                  struct arena *arena, struct pipeline *out)
 {
+    if (str_eq(key, STR_LIT("from")) && value->kind == JSONSCAN_TEXT) {
+        struct str *source = ARENA_NEW(arena, struct str);
+
+        *source = arena_str(arena, value->text);
+        out->sources = source;
+        out->sources_count = 1;
+        return source->len > 0;
+    }
+    /* Only several sources are a list, because level 9 cannot read one. */
     if (str_eq(key, STR_LIT("from"))) {
-        out->from = arena_str(arena, value->text);
-        return value->kind == JSONSCAN_TEXT;
+        return pipeline_read_names(value, PIPELINE_SOURCES_MAX, arena,
+                                   &out->sources, &out->sources_count) &&
+               out->sources_count > 1;
     }
     if (str_eq(key, STR_LIT("to"))) {
         return pipeline_read_names(value, PIPELINE_TARGETS_MAX, arena,
@@ -154,7 +171,7 @@ bool pipeline_read(struct str name, struct str definition, struct arena *arena,
         is_valid = pipeline_read_member(key.text, &value, arena, out);
     }
     return is_valid && !scan.failed && scan.at + 1 == scan.end &&
-           out->from.len > 0 && out->targets_count > 0;
+           out->sources_count > 0 && out->targets_count > 0;
 }
 
 static struct pipeline *pipeline_new(const struct lineup *lineup)

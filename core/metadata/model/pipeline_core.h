@@ -22,6 +22,7 @@
 
 enum {
     PIPELINES_MAX = 200,
+    PIPELINE_SOURCES_MAX = 8,
     PIPELINE_TARGETS_MAX = 64,
     PIPELINE_LOOKUPS_MAX = 8,
     PIPELINE_CHECKPOINT_BYTES = 32000, /* as the metadata of an offset */
@@ -41,9 +42,11 @@ static inline struct str pipeline_of_group(struct str id)
 struct pipeline {
     _Atomic uint32_t refs; /* private */
     struct str name;
-    struct str from; /* a topic or a view */
+    /* Topics or views. The first one places the worker and its own topics. */
+    const struct str *sources;
     const struct str *targets;
     const struct str *lookups;
+    int32_t sources_count;
     int32_t targets_count;
     int32_t lookups_count;
     /* Its plugin is null if records are copied. Its on_error is
@@ -88,7 +91,7 @@ bool pipeline_names_state(struct str topic);
 const struct pipeline *pipelines_find_owner(const struct pipelines *list,
                                             struct str topic);
 
-/* Counts the targets, the lookups and then the source; null behind them. */
+/* Counts the targets, the lookups and then the sources; null behind them. */
 struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place);
 /* Its targets, then NAME.dlq and NAME.state if it has them; null behind the
  * last. The name may be in the arena. */
@@ -96,6 +99,7 @@ struct str pipeline_output_at(const struct pipeline *pipeline, int32_t place,
                               struct arena *arena);
 /* Whether the topic is one of those. */
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic);
+bool pipeline_has_source(const struct pipeline *pipeline, struct str topic);
 bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic);
 /* Whether the topic is a target, or holds the dead letters. */
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic);

@@ -19,7 +19,8 @@ enum { PIPELINE_LEVEL_OF_SPREADING = 10 };
 /* The id of each pipeline's home, or -1. pipelines: all, sorted by name. */
 int32_t *pipeline_homes(const struct pipeline *const *pipelines, int32_t count,
                         const struct brokers *brokers, struct arena *arena);
-/* A broker's id; -1: `first`, partition 0 of the source, has no leader. */
+/* A broker's id; -1: `first`, partition 0 of the first source, has no leader.
+ */
 int32_t pipeline_host(struct str name, int32_t home,
                       const struct topic_partition *first,
                       const struct brokers *brokers, int32_t feature_level);

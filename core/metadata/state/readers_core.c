@@ -71,14 +71,21 @@ static void readers_add_pipeline(const struct state *state,
 {
     struct str id =
         arena_printf(arena, PIPELINE_ID_PREFIX "%.*s", STR_ARG(pipeline->name));
-    const struct topic *topic = topics_find(&state->topics, pipeline->from);
 
-    if (topic != NULL && state_find_awaited_copy(state, pipeline) == NULL &&
-        (offsets_find(&state->offsets, id, topic->id, 0) != NULL ||
-         (!pipeline->starts_at_end &&
-          !readers_has_read(state, pipeline, topic)))) {
-        *ARRAY_PUSH_LEAN(arena, out->items, out->count) =
-            readers_make(state, id, topic, 0);
+    if (state_find_awaited_copy(state, pipeline) != NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *topic =
+            topics_find(&state->topics, pipeline->sources[i]);
+
+        if (topic != NULL &&
+            (offsets_find(&state->offsets, id, topic->id, 0) != NULL ||
+             (!pipeline->starts_at_end &&
+              !readers_has_read(state, pipeline, topic)))) {
+            *ARRAY_PUSH_LEAN(arena, out->items, out->count) =
+                readers_make(state, id, topic, 0);
+        }
     }
 }
 

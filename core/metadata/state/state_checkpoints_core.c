@@ -63,12 +63,18 @@ bool state_is_in_checkpoints(const struct state *state,
                         i < pipelines_count(topics->pipelines);
          i++) {
         const struct pipeline *pipeline = topics->pipelines->items[i];
-        const struct topic *from = topics_find(topics, pipeline->from);
 
-        if (pipeline_writes(pipeline, topic->name) ||
-            (from != NULL &&
-             uuid_eq(topics_resolve(topics, from)->id, topic->id))) {
+        if (pipeline_writes(pipeline, topic->name)) {
             return true;
+        }
+        for (int32_t j = 0; j < pipeline->sources_count; j++) {
+            const struct topic *source =
+                topics_find(topics, pipeline->sources[j]);
+
+            if (source != NULL &&
+                uuid_eq(topics_resolve(topics, source)->id, topic->id)) {
+                return true;
+            }
         }
     }
     return false;

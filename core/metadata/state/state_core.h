@@ -219,6 +219,10 @@ MUST_USE enum err state_check_moved_pipeline(const struct state *state,
  * Errors: ERR_UNSUPPORTED_VERSION. */
 MUST_USE enum err state_allows_pipelines(const struct state *state,
                                          struct why *why);
+/* The same for the number of its sources. */
+MUST_USE enum err state_allows_sources(const struct state *state,
+                                       const struct pipeline *pipeline,
+                                       struct why *why);
 /* Whether the state can take this definition. processor: may be NULL.
  * Errors: ERR_UNSUPPORTED_VERSION, ERR_INVALID_CONFIG. */
 MUST_USE enum err state_check_pipeline(const struct state *state,

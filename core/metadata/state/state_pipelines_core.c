@@ -4,12 +4,23 @@
 #include "metadata/model/feature_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/topics_private.h"
+#include "metadata/state/state_checkpoints_core.h"
 #include "metadata/state/state_private.h"
 
 enum err state_allows_pipelines(const struct state *state, struct why *why)
 {
     return feature_require(state->schema_version, STATE_SCHEMA_OF_PIPELINES,
                            why, "pipelines need");
+}
+
+enum err state_allows_sources(const struct state *state,
+                              const struct pipeline *pipeline, struct why *why)
+{
+    return pipeline->sources_count == 1
+               ? ERR_NONE
+               : feature_require(state->schema_version,
+                                 STATE_SCHEMA_OF_CHECKPOINTS, why,
+                                 "several sources need");
 }
 
 enum err state_check_pipeline(const struct state *state, struct str name,
@@ -35,7 +46,8 @@ enum err state_check_pipeline(const struct state *state, struct str name,
         if (processor != NULL) {
             pipeline.processor = *processor;
         }
-        err = pipeline_check(&graph, &pipeline, why);
+        err = state_allows_sources(state, &pipeline, why);
+        err = err ? err : pipeline_check(&graph, &pipeline, why);
         err = err ? err : state_check_moved_pipeline(state, &pipeline, why);
     } else {
         err = why_set(why, ERR_INVALID_CONFIG,

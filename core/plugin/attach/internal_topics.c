@@ -52,8 +52,8 @@ internal_topics_of_pipeline(const struct pipeline *pipeline,
                             const struct state *state)
 {
     return (struct internal_topics){
-        .topic = topics_resolve(&state->topics,
-                                topics_find(&state->topics, pipeline->from)),
+        .topic = topics_resolve(
+            &state->topics, topics_find(&state->topics, pipeline->sources[0])),
         .pipeline = pipeline,
         .has_dead_letters = pipeline_has_dead_letters(pipeline)};
 }

@@ -148,6 +148,17 @@ void plugin_close(struct plugin *plugin)
     mem_free(plugin);
 }
 
+static const struct str *
+plugin_copy_names(struct arena *arena, const struct str *names, int32_t count)
+{
+    struct str *copies = arena_array(arena, (size_t)count, sizeof(*copies));
+
+    for (int32_t i = 0; i < count; i++) {
+        copies[i] = arena_str(arena, names[i]);
+    }
+    return copies;
+}
+
 /* A copy of spec, with nothing in it that is the caller's. */
 static struct plugin_spec plugin_copy_spec(struct arena *arena,
                                            const struct plugin_spec *spec)
@@ -163,6 +174,10 @@ static struct plugin_spec plugin_copy_spec(struct arena *arena,
     copy.files = files;
     copy.options = arena_str(arena, spec->options);
     copy.topic = arena_str(arena, spec->topic);
+    copy.pipeline.sources = plugin_copy_names(arena, spec->pipeline.sources,
+                                              spec->pipeline.sources_count);
+    copy.pipeline.targets = plugin_copy_names(arena, spec->pipeline.targets,
+                                              spec->pipeline.targets_count);
     copy.complaints = NULL;
     copy.before = NULL;
     if (spec->limits.memory_bytes == 0) {

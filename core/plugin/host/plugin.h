@@ -27,16 +27,25 @@ struct plugin_file {
 
 struct plugin_program;
 
+/* The topics of a processor's pipeline. Zero: they are unknown. */
+struct plugin_topics {
+    const struct str *sources;
+    const struct str *targets;
+    int32_t sources_count;
+    int32_t targets_count;
+};
+
 struct plugin_spec {
     const struct plugin_file *files; /* the plugin, then what it may require */
     int32_t files_count;
-    struct str options;          /* a JSON object; null: none */
-    struct str topic;            /* null: none yet */
-    int32_t partitions;          /* of the topic; 0: unknown */
-    int32_t node_id;             /* these two for init() */
-    int32_t generation;          /* of the plugin */
-    enum plugin_kind kind;       /* a plugin of another kind is refused */
-    struct plugin_limits limits; /* zero: those of the plugin's kind */
+    struct str options;            /* a JSON object; null: none */
+    struct str topic;              /* null: none yet */
+    int32_t partitions;            /* of the topic; 0: unknown */
+    int32_t node_id;               /* these two for init() */
+    int32_t generation;            /* of the plugin */
+    struct plugin_topics pipeline; /* for init() too */
+    enum plugin_kind kind;         /* a plugin of another kind is refused */
+    struct plugin_limits limits;   /* zero: those of the plugin's kind */
     /* Only a check, before anybody has chosen options: where some are required
      * and none are given, init() does not run. */
     bool is_check;

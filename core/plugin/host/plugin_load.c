@@ -256,6 +256,21 @@ static void load_push_given(lua_State *lua, const struct plugin_spec *spec)
     }
 }
 
+/* Sets a field of the table at the top, unless there are no names. */
+static void load_set_names(lua_State *lua, const char *field,
+                           const struct str *names, int32_t count)
+{
+    if (count == 0) {
+        return;
+    }
+    lua_createtable(lua, count, 0);
+    for (int32_t i = 0; i < count; i++) {
+        lua_pushlstring(lua, names[i].ptr, names[i].len);
+        lua_rawseti(lua, -2, i + 1);
+    }
+    lua_setfield(lua, -2, field);
+}
+
 /* Pushes the second argument of init(). */
 static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
 {
@@ -264,6 +279,10 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
         lua_pushlstring(lua, spec->topic.ptr, spec->topic.len);
         lua_setfield(lua, -2, "topic");
     }
+    load_set_names(lua, "sources", spec->pipeline.sources,
+                   spec->pipeline.sources_count);
+    load_set_names(lua, "targets", spec->pipeline.targets,
+                   spec->pipeline.targets_count);
     lua_pushinteger(lua, spec->partitions);
     lua_setfield(lua, -2, "partitions");
     lua_pushinteger(lua, spec->node_id);

@@ -31,6 +31,7 @@ enum plugin_field {
     FIELD_KEY_SIZE,
     FIELD_VALUE_SIZE,
     FIELD_VALUE_IS_UTF8,
+    FIELD_TOPIC,
     FIELD_UNKNOWN, /* a name that the script was warned of */
 };
 
@@ -57,6 +58,7 @@ const struct plugin_record_field plugin_record_fields[] = {
     [FIELD_VALUE_IS_UTF8 - 1] = {"value_is_utf8", "boolean",
                                  "Whether there is a value, and it is UTF-8. A "
                                  "registry's prefix before JSON is ignored."},
+    [FIELD_TOPIC - 1] = {"topic", "string", "Its source; only in a processor."},
     {NULL, NULL, NULL},
 };
 
@@ -169,13 +171,16 @@ static void plugin_push_field(lua_State *lua, struct plugin_record *it,
     case FIELD_VALUE_IS_UTF8:
         lua_pushboolean(lua, plugin_is_utf8(record->value));
         return;
+    case FIELD_TOPIC:
+        plugin_push_str(lua, it->topic);
+        return;
     case FIELD_UNKNOWN:
         lua_pushnil(lua);
         return;
     }
 }
 
-bool plugin_record_lacks(const char *name, struct why *why)
+bool plugin_record_lacks(const char *name, bool is_processor, struct why *why)
 {
     static const char *const of_context[] = {"topic", "client_id", "principal",
                                              "roles", "host",      "listener"};
@@ -184,7 +189,9 @@ bool plugin_record_lacks(const char *name, struct why *why)
     size_t count = 0;
 
     for (size_t i = 0; plugin_record_fields[i].name != NULL; i++) {
-        names[count++] = plugin_record_fields[i].name;
+        if (is_processor || i != FIELD_TOPIC - 1) {
+            names[count++] = plugin_record_fields[i].name;
+        }
     }
     for (size_t i = 0; plugin_record_methods[i].name != NULL; i++) {
         names[count++] = plugin_record_methods[i].name;
@@ -216,7 +223,8 @@ static void plugin_record_warn(lua_State *lua)
 
     if (lua_type(lua, 2) != LUA_TSTRING ||
         tm_host_of(lua)->warned_count == TM_WARNINGS_MAX ||
-        !plugin_record_lacks(lua_tostring(lua, 2), &why)) {
+        !plugin_record_lacks(lua_tostring(lua, 2),
+                             tm_host_of(lua)->call != NULL, &why)) {
         return;
     }
     luaL_where(lua, 1);
@@ -233,7 +241,8 @@ static int plugin_record_index(lua_State *lua)
         plugin_record_present(lua, lua_touserdata(lua, 1));
 
     lua_pushvalue(lua, 2);
-    if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL) {
+    if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL ||
+        (lua_tointeger(lua, -1) == FIELD_TOPIC && str_is_null(it->topic))) {
         plugin_record_warn(lua);
         lua_pushnil(lua);
     } else if (lua_isinteger(lua, -1)) {
@@ -355,6 +364,25 @@ static int plugin_record_json(lua_State *lua)
                : plugin_record_json_of(lua, tm_json_payload(lua, value));
 }
 
+/* record:json_text(): the value as JSON text, or nil and a reason. */
+static int plugin_record_json_text(lua_State *lua)
+{
+    struct str value = tm_schema_read(lua, plugin_record_plain_value(lua), 0);
+    struct str text;
+
+    if (plugin_record_refuse_binary(lua, value)) {
+        return 2;
+    }
+    text = tm_json_payload(lua, value);
+    if (str_is_null(text) || (tm_json_is_valid(text) && text_is_utf8(text))) {
+        plugin_push_str(lua, text);
+        return 1;
+    }
+    lua_pushnil(lua);
+    lua_pushliteral(lua, "not JSON");
+    return 2;
+}
+
 static int plugin_record_key_json(lua_State *lua)
 {
     struct str key =
@@ -467,6 +495,8 @@ const struct tm_function plugin_record_methods[] = {
      "registered schema."},
     {"key_json", plugin_record_key_json, JSON_SIGNATURE,
      "The same for the key."},
+    {"json_text", plugin_record_json_text, SELF "): string?, string?",
+     "The whole value as JSON text; nil for a tombstone, or with a reason."},
     {"protobuf", plugin_record_protobuf,
      SELF ", schema: tidemark.ProtobufSchema, path?: string): any, string?",
      "A field of the Protobuf value; nil and a reason for bad data."},

@@ -15,6 +15,7 @@
 struct plugin_record {
     struct record record;
     const struct str *plain_value; /* before encode(); NULL: record.value */
+    struct str topic;              /* null except in a processor */
     int64_t timestamp;
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */
@@ -36,7 +37,7 @@ extern const struct tm_function plugin_record_methods[];
 const char *plugin_record_read_only(bool is_processor);
 
 /* Explains that a record has no such field, in why. Returns false if it has. */
-bool plugin_record_lacks(const char *name, struct why *why);
+bool plugin_record_lacks(const char *name, bool is_processor, struct why *why);
 
 /* Pushes the userdata. MAY_LJMP. */
 struct plugin_record *plugin_record_new(lua_State *lua);

@@ -71,13 +71,13 @@ static void processor_push_record(lua_State *lua, struct processor *processor)
     vm_begin_input(&plugin->vm, plugin_record_size(input->record));
     if (processor->context_ref == LUA_NOREF) {
         lua_newtable(lua);
-        plugin_set_text(lua, "topic", context->topic);
         plugin_set_text(lua, "principal", context->principal);
         processor->context_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
     }
     processor->position.base_offset =
         input->offset - input->record->offset_delta;
     *plugin->record = (struct plugin_record){.record = *input->record,
+                                             .topic = context->topic,
                                              .timestamp = input->timestamp_ms,
                                              .stored_in = &processor->position,
                                              .partition = input->partition,
@@ -88,6 +88,7 @@ static void processor_push_record(lua_State *lua, struct processor *processor)
     plugin_push_hook(plugin, PLUGIN_ON_RECORD);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, plugin->record_ref);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, processor->context_ref);
+    plugin_set_text(lua, "topic", context->topic);
 }
 
 /* Pushes on_due and its two arguments, and deletes the entry. */
@@ -306,6 +307,7 @@ struct processor_result processor_on_due(struct processor *processor,
     struct store *state = processor->call.options.state;
 
     must(store_first_due(state, &processor->call.due));
+    store_advance(state, processor->call.due.due_ms);
     if (processor->plugin->hook_refs[PLUGIN_ON_DUE] == LUA_REFNIL) {
         store_set(state, &(struct store_entry){.key = processor->call.due.key});
         return (struct processor_result){.outcome = PROCESSOR_DONE};

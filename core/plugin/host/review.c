@@ -62,7 +62,9 @@ static void review_record(const struct review *r)
                       r->manifest->kind_id == PLUGIN_PROCESSOR ? "call tm.emit"
                                                                : "return");
     } else if (!review_is(r, 1, "?") &&
-               plugin_record_lacks(r->parts[1], &why)) {
+               plugin_record_lacks(r->parts[1],
+                                   r->manifest->kind_id == PLUGIN_PROCESSOR,
+                                   &why)) {
         complaint_add(r->warnings, r->place, NULL, "%s", why.text);
     }
 }

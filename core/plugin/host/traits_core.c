@@ -134,7 +134,8 @@ const char *traits_find_new_api(const struct plugin_source_file *files,
                                 int32_t count)
 {
     static const char *const functions[] = {"tm.forward", "tm.schema.decode",
-                                            "tm.schema.encode"};
+                                            "tm.schema.encode",
+                                            "tm.state.is_late"};
     const char *used = NULL;
     int api = 0;
 

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "metadata/model/pipeline_core.h"
 #include "plugin/host/assignor.h"
 #include "plugin/host/plugin_globals.h"
 #include "plugin/host/plugin_load.h"
@@ -72,13 +73,40 @@ enum err trial_batch(struct arena *arena, const struct batch_record *records,
 
 static const char trial_plugin_name[] = "plugin";
 
+#define TRIAL_PIPELINE_HINT                                                    \
+    "expected { from = { \"a\", \"b\" }, to = { \"c\" } }"
+
 /* The userdata of t.plugin(). */
 struct trial_plugin {
     struct plugin *plugin;
     struct trial_processor *processor;
 };
 
-/* Pushes the plugin with the options of the table at 1. */
+/* Reads a list of the table at 2. Its names stay in that table. */
+static int32_t trial_read_names(lua_State *lua, const char *field,
+                                const struct str **out)
+{
+    struct str *names;
+    int32_t count;
+
+    luaL_argcheck(lua,
+                  lua_getfield(lua, 2, field) == LUA_TTABLE &&
+                      lua_rawlen(lua, -1) <= PIPELINE_TARGETS_MAX,
+                  2, TRIAL_PIPELINE_HINT);
+    count = (int32_t)lua_rawlen(lua, -1);
+    names = arena_array(&trial_of(lua)->arena, (size_t)count, sizeof(*names));
+    for (int32_t i = 0; i < count; i++) {
+        luaL_argcheck(lua, lua_rawgeti(lua, -1, i + 1) == LUA_TSTRING, 2,
+                      TRIAL_PIPELINE_HINT);
+        names[i] = tm_check_str(lua, -1);
+        lua_pop(lua, 1);
+    }
+    *out = names;
+    return count;
+}
+
+/* Pushes the plugin with the options of the table at 1. A processor gets the
+ * `from` and `to` of the table at 2. */
 static int trial_plugin(lua_State *lua)
 {
     struct trial *trial = trial_of(lua);
@@ -92,13 +120,20 @@ static int trial_plugin(lua_State *lua)
         return luaL_error(lua, "t.plugin was called more than %d times",
                           TRIAL_PLUGINS_MAX);
     }
-    lua_settop(lua, 1);
+    lua_settop(lua, 2);
+    if (!lua_isnil(lua, 2)) {
+        luaL_argcheck(lua, lua_istable(lua, 2), 2, TRIAL_PIPELINE_HINT);
+        spec.pipeline.sources_count =
+            trial_read_names(lua, "from", &spec.pipeline.sources);
+        spec.pipeline.targets_count =
+            trial_read_names(lua, "to", &spec.pipeline.targets);
+    }
     if (!lua_isnil(lua, 1)) {
         luaL_checktype(lua, 1, LUA_TTABLE);
         tm_out_begin(lua);
         luajson_encode(lua, 1);
         tm_out_push(lua);
-        spec.options = tm_check_str(lua, 2);
+        spec.options = tm_check_str(lua, -1);
     }
     if (spec.partitions == 0) {
         spec.partitions = TRIAL_PARTITIONS;
@@ -118,11 +153,11 @@ static int trial_plugin(lua_State *lua)
     return 1;
 }
 
-/* t.record { key, value or json, headers, timestamp, partition } */
+/* t.record { key, value or json, headers, timestamp, partition, topic } */
 static int trial_record(lua_State *lua)
 {
-    static const char *const known[] = {"headers", "json",      "key",
-                                        "value",   "partition", "timestamp"};
+    static const char *const known[] = {
+        "headers", "json", "key", "value", "partition", "timestamp", "topic"};
     const struct str *names;
     size_t count;
 
@@ -246,6 +281,7 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
     struct arena *arena = &trial_of(lua)->arena;
     struct batch_record record = {0};
     struct plugin_context *context;
+    struct str topic;
 
     luaL_checktype(lua, 2, LUA_TTABLE);
     arena_reset(arena);
@@ -254,9 +290,10 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
     context->topic = trial_of(lua)->spec->plugin.topic;
     context->decoder = trial_of(lua)->spec->decoder;
     batch->context = context;
+    topic = trial_field(lua, 2, "topic");
+    context->topic = str_is_null(topic) ? context->topic : topic;
     if (lua_istable(lua, ctx)) {
-        struct str topic = trial_field(lua, ctx, "topic");
-
+        topic = trial_field(lua, ctx, "topic");
         context->topic = str_is_null(topic) ? context->topic : topic;
         context->client_id = trial_field(lua, ctx, "client_id");
         context->principal = trial_field(lua, ctx, "principal");

@@ -50,6 +50,7 @@ int trial_process(lua_State *lua)
     lua_getfield(lua, 2, "timestamp");
     timestamp_ms = luaL_optinteger(lua, -1, it->clock_ms);
     it->clock_ms = MAX(it->clock_ms, timestamp_ms);
+    it->run.context.topic = batch.context->topic;
     result = dry_run_process(&it->run, &batch, it->offset++, timestamp_ms);
     lua_newtable(lua);
     if (result.outcome == PROCESSOR_DEAD_LETTER) {

@@ -41,6 +41,8 @@ static const struct plugin_record_field types_env[] = {
     {"partitions", "integer", "How many it has; 0 where nobody knows yet."},
     {"node_id", "integer", "The broker."},
     {"generation", "integer", "Counts the changes of plugin and options."},
+    {"sources", "string[]?", "A pipeline's `from`; nil without a pipeline."},
+    {"targets", "string[]?", "A pipeline's `to`; nil without a pipeline."},
     {"check", "boolean?", "True in `plugin check` without any options."},
     {NULL, NULL, NULL},
 };

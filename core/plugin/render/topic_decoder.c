@@ -32,7 +32,24 @@ static const struct pipelines *catalog_pipelines(struct topic_catalog catalog)
                                  : catalog.topics->pipelines;
 }
 
-/* The topic whose dead letters this topic holds, or NULL. */
+/* A source that must not be decoded, or NULL. */
+static const struct topic *
+catalog_find_undecoded(struct topic_catalog catalog,
+                       const struct pipeline *pipeline)
+{
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *source =
+            catalog_resolve(catalog, pipeline->sources[i]);
+
+        if (source != NULL && !source->settings.decode) {
+            return source;
+        }
+    }
+    return NULL;
+}
+
+/* The topic whose dead letters this topic holds, or NULL. Of a pipeline's
+ * sources, one that must not be decoded comes first. */
 static const struct topic *catalog_find_origin(struct topic_catalog catalog,
                                                const struct topic *topic)
 {
@@ -41,8 +58,13 @@ static const struct topic *catalog_find_origin(struct topic_catalog catalog,
         str_is_null(name)
             ? NULL
             : pipelines_find_owner(catalog_pipelines(catalog), topic->name);
+    const struct topic *undecoded =
+        owner == NULL ? NULL : catalog_find_undecoded(catalog, owner);
 
-    return catalog_resolve(catalog, owner != NULL ? owner->from : name);
+    return undecoded != NULL
+               ? undecoded
+               : catalog_resolve(catalog,
+                                 owner != NULL ? owner->sources[0] : name);
 }
 
 /* Whether the topic gets other topics' records, with ids of this registry. The
@@ -59,10 +81,7 @@ static bool catalog_takes_copies(struct topic_catalog catalog,
 
     for (int32_t i = 0; i < pipelines_count(all); i++) {
         if (pipeline_writes(all->items[i], topic->name)) {
-            const struct topic *source =
-                catalog_resolve(catalog, all->items[i]->from);
-
-            if (source != NULL && !source->settings.decode) {
+            if (catalog_find_undecoded(catalog, all->items[i]) != NULL) {
                 return false;
             }
             takes = true;
@@ -89,17 +108,21 @@ static uint64_t catalog_find_mirror(struct topic_catalog catalog,
         return key;
     }
     for (int32_t i = 0; i < pipelines_count(all); i++) {
-        uint64_t found =
-            !pipeline_writes(all->items[i], topic->name)
-                ? 0
-                : catalog_find_mirror(
-                      catalog, catalog_resolve(catalog, all->items[i]->from),
-                      hops + 1);
+        const struct pipeline *pipeline = all->items[i];
+        int32_t count = pipeline_writes(pipeline, topic->name)
+                            ? pipeline->sources_count
+                            : 0;
 
-        if (found != 0 && key != 0 && found != key) {
-            return REGISTRY_ANY_MIRROR;
+        for (int32_t j = 0; j < count; j++) {
+            uint64_t found = catalog_find_mirror(
+                catalog, catalog_resolve(catalog, pipeline->sources[j]),
+                hops + 1);
+
+            if (found != 0 && key != 0 && found != key) {
+                return REGISTRY_ANY_MIRROR;
+            }
+            key = found != 0 ? found : key;
         }
-        key = found != 0 ? found : key;
     }
     return key != 0 ? key
                     : catalog_find_mirror(catalog,

@@ -41,6 +41,7 @@ struct store {
     size_t bytes;
     size_t changed_bytes;
     uint64_t checksum;
+    int64_t time_ms;
     struct heap timers;
     struct list changed;
     struct store_node *taken; /* the deleted key that was reported last */
@@ -352,6 +353,16 @@ bool store_first_due(const struct store *store, struct store_entry *out)
         *out = store_entry_of(container_of(first, struct store_node, due));
     }
     return first != NULL;
+}
+
+void store_advance(struct store *store, int64_t due_ms)
+{
+    store->time_ms = MAX(store->time_ms, due_ms);
+}
+
+int64_t store_time_ms(const struct store *store)
+{
+    return store->time_ms;
 }
 
 size_t store_count(const struct store *store)

@@ -5,7 +5,8 @@
 
 #include "base/str.h"
 
-#define STORE_NEVER INT64_MAX
+#define STORE_NEVER   INT64_MAX
+#define STORE_NO_TIME INT64_C(0)
 
 struct store;
 
@@ -44,6 +45,11 @@ void store_rollback(struct store *store);
  * the next change. False: no entry has a time. */
 MUST_USE bool store_first_due(const struct store *store,
                               struct store_entry *out);
+
+/* Notes that an entry with this time has been due. */
+void store_advance(struct store *store, int64_t due_ms);
+/* The highest such time, or STORE_NO_TIME. It never goes back. */
+int64_t store_time_ms(const struct store *store);
 
 size_t store_count(const struct store *store);
 /* The memory of the entries with their overhead. It depends only on the present

@@ -30,7 +30,8 @@ struct processor_emit;
 /* All is borrowed until processor_close(). */
 struct processor_options {
     struct plugin_program *program;
-    const struct plugin_context *context; /* its topic is the source */
+    /* Its topic and decoder are those of the next call's source. */
+    const struct plugin_context *context;
     const struct processor_target *targets;
     const struct processor_lookup *lookups;
     int32_t targets_count; /* 0: a dry run, which may name any topic */
@@ -58,6 +59,7 @@ struct processor_notes {
     bool is_nil_in_record;    /* that nil came from record:json() */
     struct str missing_value; /* the error of api = 2, also without data */
     bool has_read_state;
+    bool is_late; /* the script has named a time that the clock has passed */
     unsigned missed_lookups; /* a bit for each lookup that lacked a key */
     /* "to" or "lookup": that list lacks a topic that the script has named. */
     const char *lacking_list;

@@ -83,6 +83,26 @@ static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
     }
 }
 
+/* The answer counts the record in `pipelines.late`. */
+static bool tm_state_note_late(struct tm_call *call, int64_t due_ms)
+{
+    int64_t time_ms = store_time_ms(call->options.state);
+    bool is_late = time_ms != STORE_NO_TIME && due_ms <= time_ms;
+
+    call->notes.is_late |= is_late && str_is_null(call->due.key);
+    return is_late;
+}
+
+static int tm_state_is_late(lua_State *lua)
+{
+    struct tm_call *call = tm_call_of(lua, "state");
+
+    lua_pushboolean(
+        lua, tm_state_note_late(
+                 call, tm_call_read_time(lua, 1, "tm.state.is_late: due")));
+    return 1;
+}
+
 static int tm_state_set(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "state");
@@ -117,6 +137,8 @@ static int tm_state_set(lua_State *lua)
                           (int)bytes_max);
     }
     tm_state_check_timer(lua, call, &entry);
+    (void)tm_state_note_late(call, str_is_null(entry.value) ? STORE_NEVER
+                                                            : entry.due_ms);
     tm_call_add_time(lua, entry.key.len + entry.value.len);
     store_set(state, &entry);
     if (store_bytes(state) > before_bytes) {
@@ -131,6 +153,8 @@ static const struct tm_function functions[] = {
     {"set", tm_state_set, "(key: string, value: any, due?: integer)",
      "Stores a string or a JSON value; nil deletes. At the time `due`, the "
      "entry is deleted and on_due is called."},
+    {"is_late", tm_state_is_late, "(due: integer): boolean",
+     "Whether an entry with this time, or a later one, has been due already."},
 };
 
 const struct tm_module tm_state = {

@@ -9,10 +9,15 @@
 #include "server/workers/workers.h"
 
 static const char *const pipelines_counters[WORKER_COUNTERS] = {
-    [WORKER_RECORDS] = "records",           [WORKER_EMITTED] = "emitted",
-    [WORKER_COMMITS] = "commits",           [WORKER_FAILED] = "failed",
-    [WORKER_TIMEOUTS] = "timeouts",         [WORKER_SKIPPED] = "skipped",
-    [WORKER_DEAD_LETTERS] = "dead_letters", [WORKER_MISSED] = "missed",
+    [WORKER_RECORDS] = "records",
+    [WORKER_EMITTED] = "emitted",
+    [WORKER_COMMITS] = "commits",
+    [WORKER_FAILED] = "failed",
+    [WORKER_TIMEOUTS] = "timeouts",
+    [WORKER_SKIPPED] = "skipped",
+    [WORKER_DEAD_LETTERS] = "dead_letters",
+    [WORKER_MISSED] = "missed",
+    [WORKER_LATE] = "late",
     [WORKER_RESTARTS] = "restarts",
 };
 
@@ -35,37 +40,59 @@ static int64_t pipelines_lag_of(const struct admin_options *options,
                : lag_records(replica, MAX(next, position));
 }
 
-static void pipelines_add_lag(struct admin_call *call, struct json *row,
-                              const struct pipeline *pipeline)
-{
-    const struct image *image = controller_image(call->options->controller);
-    const struct topic *from = image_find_topic(image, pipeline->from);
-    const struct topic *stored;
-    struct lag_view_place place;
-    int32_t leaderless = 0;
-    int64_t lag = 0;
+/* The partitions of all sources. */
+struct pipelines_lag {
+    int64_t records; /* of those that this broker leads */
+    int32_t partitions;
+    int32_t leaderless;
+};
 
-    if (from == NULL) {
-        return;
-    }
-    stored = image_resolve(image, from);
-    place = (struct lag_view_place){
+static void pipelines_sum_lag(struct admin_call *call,
+                              const struct pipeline *pipeline,
+                              const struct topic *source,
+                              struct pipelines_lag *sum)
+{
+    const struct topic *stored =
+        image_resolve(controller_image(call->options->controller), source);
+    struct lag_view_place place = {
         .group_id = arena_printf(&call->arena, PIPELINE_ID_PREFIX "%.*s",
                                  STR_ARG(pipeline->name)),
-        .view_id = from->id};
+        .view_id = source->id};
+
     for (; place.partition < stored->partitions_count; place.partition++) {
         struct replica *replica =
             replicas_find(call->options->replicas, stored->id, place.partition);
 
         if (replica != NULL && replica_leads(replica)) {
-            lag += pipelines_lag_of(call->options, pipeline, &place, replica);
+            sum->records +=
+                pipelines_lag_of(call->options, pipeline, &place, replica);
         } else {
-            leaderless++;
+            sum->leaderless++;
         }
     }
-    JSON_ADD(row, JSON_NUMBER("lag", lag),
-             JSON_NUMBER("partitions", stored->partitions_count),
-             JSON_NUMBER("leaderless", leaderless));
+    sum->partitions += stored->partitions_count;
+}
+
+/* False: a source does not exist. */
+static bool pipelines_add_lag(struct admin_call *call, struct json *row,
+                              const struct pipeline *pipeline)
+{
+    const struct image *image = controller_image(call->options->controller);
+    struct pipelines_lag sum = {0};
+
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *source =
+            image_find_topic(image, pipeline->sources[i]);
+
+        if (source == NULL) {
+            return false;
+        }
+        pipelines_sum_lag(call, pipeline, source, &sum);
+    }
+    JSON_ADD(row, JSON_NUMBER("lag", sum.records),
+             JSON_NUMBER("partitions", sum.partitions),
+             JSON_NUMBER("leaderless", sum.leaderless));
+    return true;
 }
 
 static void pipelines_add_worker(struct admin_call *call, struct json *row,
@@ -101,25 +128,22 @@ static void pipelines_write(struct admin_call *call, const struct pipeline *p)
 {
     const struct worker_status *worker =
         workers_find(call->options->workers, p->name);
-    struct json row =
-        JSON_BEGIN(call->out, JSON_TEXT("name", p->name),
-                   JSON_TEXT("source", p->from), JSON_TEXT("topic", p->from),
-                   JSON_TEXTS("targets", p->targets, p->targets_count),
-                   JSON_TEXTS("lookups", p->lookups, p->lookups_count),
-                   JSON_TEXT("processor", p->processor.plugin),
-                   JSON_NUMBER("memory_limit_bytes", p->memory_bytes));
+    struct json row = JSON_BEGIN(
+        call->out, JSON_TEXT("name", p->name),
+        JSON_TEXT("source", p->sources[0]), JSON_TEXT("topic", p->sources[0]),
+        JSON_TEXTS("sources", p->sources, p->sources_count),
+        JSON_TEXTS("targets", p->targets, p->targets_count),
+        JSON_TEXTS("lookups", p->lookups, p->lookups_count),
+        JSON_TEXT("processor", p->processor.plugin),
+        JSON_NUMBER("memory_limit_bytes", p->memory_bytes));
+    bool has_sources = pipelines_add_lag(call, &row, p);
 
-    pipelines_add_lag(call, &row, p);
     if (worker != NULL) {
         pipelines_add_worker(call, &row, p, worker);
     } else {
-        bool has_source =
-            image_find_topic(controller_image(call->options->controller),
-                             p->from) != NULL;
-
         JSON_ADD(
             &row, JSON_WORD("state", p->is_paused ? "paused" : "waiting"),
-            JSON_IF(!has_source,
+            JSON_IF(!has_sources,
                     JSON_WORD("error",
                               "its source does not exist: let the mirror copy "
                               "it, or create it with `tidemark apply`")));

@@ -5,6 +5,7 @@
 #include "server/admin/live.h"
 
 #include "cluster/controller/controller_schema_ids.h"
+#include "metadata/model/lineage_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/state/schema_ids_core.h"
 
@@ -189,34 +190,33 @@ static void change_check_letters(struct changes *all,
     }
 }
 
-/* If a waiting pipeline's source and outputs ended at different times, it would
- * process some records twice. */
+/* If a waiting pipeline's sources and outputs ended at different times, it
+ * would process some records twice. */
 static void change_check_pipeline(struct changes *all,
                                   const struct state *state,
                                   const struct pipeline *pipeline,
                                   const struct map *chosen)
 {
     const struct topics *topics = &state->topics;
-    const struct topic *topic =
-        topics_resolve(topics, topics_find(topics, pipeline->from));
     struct arena *arena = &all->call->arena;
+    struct lineage lineage = lineage_of(lineage_pipeline(pipeline), arena);
     struct str missing = STR_LIT("");
     bool has_chosen = false;
 
-    for (int32_t next = 0;; next++) {
-        struct str output = pipeline_output_at(pipeline, next, arena);
+    for (size_t i = 0; i < lineage.count; i++) {
+        const struct topic *topic =
+            topics_resolve(topics, topics_find(topics, lineage.links[i].topic));
 
-        if (topic != NULL && map_find(chosen, topic->name) != NULL) {
+        if (topic == NULL || lineage.links[i].role == LINEAGE_LOOKUP) {
+            continue;
+        }
+        if (map_find(chosen, topic->name) != NULL) {
             has_chosen = true;
         } else if (topic_check_mirror(topic, NULL) &&
                    str_eq(topic_mirror(topic).name, all->next.name)) {
             missing =
                 arena_printf(arena, "%s %s", missing.ptr, topic->name.ptr);
         }
-        if (str_is_null(output)) {
-            break;
-        }
-        topic = topics_find(topics, output);
     }
     if (has_chosen && missing.len > 0) {
         why_set(&all->why, ERR_INVALID,

@@ -230,7 +230,7 @@ static void plugins_processor_state(struct admin_call *call, struct json *row,
         JSON_NUMBER("failed",
                     worker == NULL ? 0 : worker->counters[WORKER_FAILED]),
         JSON_TEXT("last_error", last.message),
-        JSON_TEXT("source", use->pipeline->from),
+        JSON_TEXT("source", use->pipeline->sources[0]),
         JSON_WORD("state", worker == NULL ? idle : states[worker->state]),
         JSON_NULL("until"),
         JSON_TEXT_OR_NULL(

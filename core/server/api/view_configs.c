@@ -76,6 +76,28 @@ static struct str view_configs_list(struct view_configs *configs,
     return names == NULL ? STR_LIT("") : view_configs_join(names, r->arena);
 }
 
+/* Whether the pipeline reads the topic through a source that the client may
+ * describe. */
+static bool view_configs_shows_source(struct api_request *r,
+                                      const struct pipeline *pipeline,
+                                      const struct topic *topic)
+{
+    const struct image *image = controller_image(r->api->options.controller);
+
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *from =
+            image_find_topic(image, pipeline->sources[i]);
+
+        if (from != NULL &&
+            str_eq(topic_is_view(from) ? from->view_of : from->name,
+                   topic->name) &&
+            authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, from->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct str view_configs_pipelines(struct api_request *r,
                                          const struct topic *topic)
 {
@@ -87,18 +109,14 @@ static struct str view_configs_pipelines(struct api_request *r,
     for (int32_t i = 0;
          i < MIN(pipelines_count(image->pipelines), PIPELINES_MAX); i++) {
         const struct pipeline *pipeline = image->pipelines->items[i];
-        const struct topic *from = image_find_topic(image, pipeline->from);
         struct str group;
 
-        if (from == NULL ||
-            !str_eq(topic_is_view(from) ? from->view_of : from->name,
-                    topic->name)) {
+        if (!view_configs_shows_source(r, pipeline, topic)) {
             continue;
         }
         group = arena_printf(r->arena, PIPELINE_ID_PREFIX "%.*s",
                              STR_ARG(pipeline->name));
-        if (authorize_permits(r, ACL_DESCRIBE, ACL_GROUP, group) &&
-            authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, from->name)) {
+        if (authorize_permits(r, ACL_DESCRIBE, ACL_GROUP, group)) {
             names[count] = (struct view_names){group, count + 1, last};
             last = &names[count++];
         }

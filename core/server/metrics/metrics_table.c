@@ -324,6 +324,8 @@ static const struct metric pipelines[PIPELINE_VALUES] = {
      "Records that the pipeline sent to its dead letters.", NULL},
     {"tidemark_pipeline_missed_records_total", "counter",
      "Offsets that were deleted before the pipeline read them.", NULL},
+    {"tidemark_pipeline_late_records_total", "counter",
+     "Records that came after the pipeline's clock had passed them.", NULL},
     {"tidemark_pipeline_restarts_total", "counter",
      "Restarts of the worker after a failure.", NULL},
     {"tidemark_pipeline_running", "gauge",

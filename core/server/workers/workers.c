@@ -34,8 +34,8 @@ static const int32_t *workers_hosts(const struct image *image,
     hosts = pipeline_homes((const struct pipeline *const *)all->items,
                            all->count, image->brokers, arena);
     for (int32_t i = 0; i < all->count; i++) {
-        const struct topic *source =
-            image_resolve(image, image_find_topic(image, all->items[i]->from));
+        const struct topic *source = image_resolve(
+            image, image_find_topic(image, all->items[i]->sources[0]));
 
         hosts[i] = source == NULL
                        ? -1

@@ -18,13 +18,14 @@ enum { WORKER_TIMEOUT_MS = 10000 };
 struct image;
 struct workers;
 
-/* A record of the source. */
+/* A record of a source. */
 struct worker_place {
+    int32_t source; /* its place in `from` */
     int32_t partition;
     int64_t offset;
 };
 
-#define WORKER_NOWHERE ((struct worker_place){-1, -1})
+#define WORKER_NOWHERE ((struct worker_place){0, -1, -1})
 
 struct workers_options {
     struct controller *controller;
@@ -76,6 +77,7 @@ enum worker_counter {
     WORKER_SKIPPED,
     WORKER_DEAD_LETTERS,
     WORKER_MISSED,   /* offsets that retention deleted before they were read */
+    WORKER_LATE,     /* records whose time the clock had passed */
     WORKER_RESTARTS, /* after a failure */
     WORKER_COUNTERS,
 };

@@ -68,7 +68,7 @@ struct str workers_input(struct workers_entry *entry,
     struct memtext text;
     struct json input = JSON_BEGIN(
         memtext_open(&text), JSON_TEXT("name", pipeline->name),
-        JSON_TEXT("from", pipeline->from),
+        JSON_TEXTS("sources", pipeline->sources, pipeline->sources_count),
         JSON_TEXTS("targets", pipeline->targets, pipeline->targets_count),
         JSON_TEXTS("lookups", pipeline->lookups, pipeline->lookups_count),
         JSON_BOOL("starts_at_end", pipeline->starts_at_end),
@@ -79,6 +79,7 @@ struct str workers_input(struct workers_entry *entry,
         JSON_NUMBER("session_ms", options->session_ms),
         JSON_NUMBER("transaction_ms", options->transaction_ms),
         JSON_NUMBER("accepted", entry->accepted),
+        JSON_NUMBER("failed_source", entry->failed_at.source),
         JSON_NUMBER("failed_partition", entry->failed_at.partition),
         JSON_NUMBER("failed_offset", entry->failed_at.offset));
     int32_t limits[PIPELINE_TARGETS_MAX] = {0};

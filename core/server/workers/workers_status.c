@@ -191,11 +191,14 @@ static bool workers_status_may_leak(const struct workers_entry *entry,
         pipelines_find(image->pipelines, str_of(entry->name));
     const struct topic *target =
         image_find_topic(image, jsontree_member(row, "rejected_by")->text);
-    bool is_masked =
-        pipeline == NULL || workers_status_is_masked(image, pipeline->from);
+    bool is_masked = pipeline == NULL;
+    struct str input;
 
-    for (int32_t i = 0; !is_masked && i < pipeline->lookups_count; i++) {
-        is_masked = workers_status_is_masked(image, pipeline->lookups[i]);
+    for (int32_t i = 0;
+         !is_masked && !str_is_null(input = pipeline_topic_at(
+                                        pipeline, pipeline->targets_count + i));
+         i++) {
+        is_masked = workers_status_is_masked(image, input);
     }
     return is_masked && jsontree_member(row, "unquoted")->text.len > 0 &&
            (target == NULL || lineup_count(target->serializers) > 0);
@@ -216,7 +219,8 @@ static void workers_status_failure(struct workers_entry *entry,
     }
     entry->process.has_reported_failure = true;
     entry->failed_at =
-        (struct worker_place){(int32_t)jsontree_number(row, "partition"),
+        (struct worker_place){(int32_t)jsontree_number(row, "source"),
+                              (int32_t)jsontree_number(row, "partition"),
                               jsontree_number(row, "offset")};
     if (!workers_status_may_leak(entry, row)) {
         workers_status_stop(entry, row->first->text,

@@ -41,6 +41,8 @@ struct member {
     struct client *client;
     struct str group;
     struct str topic;
+    const struct str *subscribed;
+    int32_t subscribed_count;
     struct str strategy;
     struct str instance_id; /* null: it is not static */
     int32_t session_ms;
@@ -63,6 +65,8 @@ struct member *member_open(struct client *client, struct str group,
         (struct member){.client = client,
                         .group = group,
                         .topic = topic,
+                        .subscribed = &member->topic,
+                        .subscribed_count = 1,
                         .strategy = STR_LIT("range"),
                         .session_ms = MEMBER_SESSION_MS,
                         .join_ms = MEMBER_REBALANCE_MS + EXCHANGE_TIMEOUT_MS,
@@ -72,8 +76,11 @@ struct member *member_open(struct client *client, struct str group,
     return member;
 }
 
-void member_make_sole(struct member *member, int32_t session_ms)
+void member_make_sole(struct member *member, const struct str *topics,
+                      int32_t count, int32_t session_ms)
 {
+    member->subscribed = topics;
+    member->subscribed_count = count;
     member->strategy = STR_LIT("sole");
     member->instance_id = STR_LIT("worker");
     member->session_ms = session_ms;
@@ -143,12 +150,15 @@ static struct str member_subscription(const struct member *member,
                                       struct arena *arena)
 {
     struct consumer_protocol_subscription subscription;
-    struct str topic = member->topic;
     struct writer w;
 
     consumer_protocol_subscription_init(&subscription);
-    subscription.topics = &topic;
-    subscription.topics_count = 1;
+    subscription.topics_count = member->subscribed_count;
+    subscription.topics = arena_array(arena, (size_t)member->subscribed_count,
+                                      sizeof(struct str));
+    for (int32_t i = 0; i < member->subscribed_count; i++) {
+        subscription.topics[i] = member->subscribed[i];
+    }
     writer_init(&w, arena, 64);
     writer_i16(&w, 0);
     consumer_protocol_subscription_encode(&w, 0, &subscription);
@@ -421,7 +431,9 @@ enum err member_committed(struct member *member, struct member_offset *offsets,
         request.require_stable = true;
         request.topics = &topic;
         request.topics_count = 1;
-        topic.name = member->topic;
+        topic.name = count == 0 || str_is_null(offsets[0].topic)
+                         ? member->topic
+                         : offsets[0].topic;
         topic.partition_indexes_count = count;
         topic.partition_indexes =
             arena_array(&arena, (size_t)count, sizeof(int32_t));

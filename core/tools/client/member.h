@@ -21,8 +21,9 @@ struct member *member_open(struct client *client, struct str group,
                            struct str topic);
 /* Before the first join: makes it a static member, which replaces its
  * predecessor at once. Its strategy has a name that no other client offers, so
- * none can join the group beside it. */
-void member_make_sole(struct member *member, int32_t session_ms);
+ * none can join the group beside it. topics: its subscription, borrowed. */
+void member_make_sole(struct member *member, const struct str *topics,
+                      int32_t count, int32_t session_ms);
 /* Leaves the group, where it is in it. member: NULL is accepted. */
 void member_close(struct member *member);
 
@@ -46,11 +47,12 @@ struct member_offset {
     int64_t offset;       /* -1: none is committed */
     struct str metadata;  /* may be null */
     int32_t leader_epoch; /* -1: none; member_commit() ignores it */
+    struct str topic;     /* null: that of member_open() */
 };
 
-/* The committed offsets of the given partitions, filled in. Their metadata is
- * in `into`. ERR_UNSTABLE_OFFSET_COMMIT: an open transaction may change one of
- * them, so ask again later. */
+/* The committed offsets of some partitions of one topic, filled in. Their
+ * metadata is in `into`. ERR_UNSTABLE_OFFSET_COMMIT: an open transaction may
+ * change one of them, so ask again later. */
 MUST_USE enum err member_committed(struct member *member,
                                    struct member_offset *offsets, int32_t count,
                                    struct arena *into, struct why *why);

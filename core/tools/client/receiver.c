@@ -588,16 +588,19 @@ static enum err receiver_send(struct receiver *receiver, int32_t node,
     return err;
 }
 
-static void receiver_await(const struct receiver *receiver, int timeout_ms)
+static void receiver_await(const struct receiver *receivers,
+                           int32_t receivers_count, int timeout_ms)
 {
     struct pollfd *sockets = NULL;
     size_t count = 0;
 
-    for (const struct receiver_fetch *at = receiver->fetches; at != NULL;
-         at = at->next) {
-        if (at->late_ms != 0) {
-            *ARRAY_PUSH_LEAN(NULL, sockets, count) =
-                (struct pollfd){.fd = at->connection.fd, .events = POLLIN};
+    for (int32_t i = 0; i < receivers_count; i++) {
+        for (const struct receiver_fetch *at = receivers[i].fetches; at != NULL;
+             at = at->next) {
+            if (at->late_ms != 0) {
+                *ARRAY_PUSH_LEAN(NULL, sockets, count) =
+                    (struct pollfd){.fd = at->connection.fd, .events = POLLIN};
+            }
         }
     }
     (void)poll(sockets, count, timeout_ms);
@@ -634,8 +637,8 @@ static enum err receiver_collect(struct receiver *receiver,
     return err;
 }
 
-enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
-                         struct why *why)
+static enum err receiver_send_all(struct receiver *receiver, int wait_ms,
+                                  struct why *why)
 {
     enum err err = receiver_begin_round(receiver, why);
 
@@ -644,9 +647,13 @@ enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
          node = receiver_next_node(receiver, node)) {
         err = receiver_send(receiver, node, wait_ms, why);
     }
-    if (!err) {
-        receiver_await(receiver, return_ms);
-    }
+    return err;
+}
+
+static enum err receiver_collect_all(struct receiver *receiver, struct why *why)
+{
+    enum err err = ERR_NONE;
+
     for (struct receiver_fetch *at = receiver->fetches; !err && at != NULL;
          at = at->next) {
         if (at->late_ms != 0) {
@@ -654,6 +661,29 @@ enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
         }
     }
     return receiver_end_round(receiver, err);
+}
+
+enum err receiver_follow(struct receiver *receivers, int32_t count, int wait_ms,
+                         int return_ms, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < count; i++) {
+        receivers[i].failed = receiver_send_all(&receivers[i], wait_ms, why);
+        if (receivers[i].failed) {
+            err = receiver_end_round(&receivers[i], receivers[i].failed);
+            return_ms = 0;
+        }
+    }
+    if (!err) {
+        receiver_await(receivers, count, return_ms);
+    }
+    for (int32_t i = 0; !err && i < count; i++) {
+        if (!receivers[i].failed) {
+            err = receiver_collect_all(&receivers[i], why);
+        }
+    }
+    return err;
 }
 
 void receiver_fini(struct receiver *receiver)

@@ -74,6 +74,7 @@ struct receiver {
     bool enough;
     bool told_held;
     bool stale;       /* a leader has moved */
+    enum err failed;  /* of the present round of receiver_follow() */
     enum err refused; /* a retriable error of a leader, in the last poll */
     int64_t failing_since_ms;
 };
@@ -83,12 +84,12 @@ struct receiver {
  *         or refuses with a retriable error, polls succeed for a minute. */
 MUST_USE enum err receiver_poll(struct receiver *receiver, int wait_ms,
                                 struct why *why);
-/* The same for a client with a route that reads without end. It keeps a fetch
- * waiting at each leader, so a quiet leader delays no other. It returns after
- * the first answers, a signal, or return_ms. After take() has had enough, the
- * next call goes on there. receiver_fini() must follow. */
-MUST_USE enum err receiver_follow(struct receiver *receiver, int wait_ms,
-                                  int return_ms, struct why *why);
+/* The same for receivers of a client with a route, which read without end. Each
+ * keeps a fetch waiting at each leader, so a quiet leader delays no other. It
+ * returns after the first answers, a signal, or return_ms. After take() has had
+ * enough, the next call goes on there. receiver_fini() must follow. */
+MUST_USE enum err receiver_follow(struct receiver *receivers, int32_t count,
+                                  int wait_ms, int return_ms, struct why *why);
 void receiver_fini(struct receiver *receiver);
 /* Hands on the batches of a partition's answer; the last may be cut off. */
 MUST_USE enum err receiver_records(struct receiver *receiver,

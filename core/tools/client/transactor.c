@@ -2,6 +2,7 @@
  * coordinates all groups and all transactions. */
 #include "tools/client/transactor.h"
 
+#include "base/array.h"
 #include "wire/end_txn.h"
 #include "wire/init_producer_id.h"
 #include "wire/txn_offset_commit.h"
@@ -89,35 +90,46 @@ static enum err transactor_ask_init(struct transactor_call *call,
     return err;
 }
 
+static void transactor_add_offset(struct txn_offset_commit_request *request,
+                                  const struct member_offset *offset,
+                                  struct arena *arena)
+{
+    struct txn_offset_commit_request_topic *topic;
+    struct txn_offset_commit_request_partition *partition;
+
+    if (request->topics_count == 0 ||
+        !str_eq(request->topics[request->topics_count - 1].name,
+                offset->topic)) {
+        txn_offset_commit_request_topic_init(
+            ARRAY_PUSH_LEAN(arena, request->topics, request->topics_count));
+    }
+    topic = &request->topics[request->topics_count - 1];
+    topic->name = offset->topic;
+    partition =
+        ARRAY_PUSH_LEAN(arena, topic->partitions, topic->partitions_count);
+    txn_offset_commit_request_partition_init(partition);
+    partition->partition_index = offset->partition;
+    partition->committed_offset = offset->offset;
+    partition->committed_leader_epoch = offset->leader_epoch;
+    partition->committed_metadata = offset->metadata;
+}
+
 /* The request names no member: the epoch fences, and a rebalance does not. */
 static enum err transactor_ask_offsets(struct transactor_call *call,
                                        struct exchange *x, struct why *why)
 {
     const struct transactor *transactor = call->transactor;
-    struct txn_offset_commit_request_topic topic;
     struct txn_offset_commit_response response;
     struct txn_offset_commit_request request;
     enum err err;
 
     txn_offset_commit_request_init(&request);
-    txn_offset_commit_request_topic_init(&topic);
     request.transactional_id = transactor->id;
     request.group_id = transactor->id;
     request.producer_id = transactor->producer_id;
     request.producer_epoch = transactor->epoch;
-    request.topics = &topic;
-    request.topics_count = 1;
-    topic.name = transactor->topic;
-    topic.partitions_count = call->count;
-    topic.partitions =
-        arena_array(x->arena, (size_t)call->count, sizeof(*topic.partitions));
     for (int32_t i = 0; i < call->count; i++) {
-        txn_offset_commit_request_partition_init(&topic.partitions[i]);
-        topic.partitions[i].partition_index = call->offsets[i].partition;
-        topic.partitions[i].committed_offset = call->offsets[i].offset;
-        topic.partitions[i].committed_leader_epoch =
-            call->offsets[i].leader_epoch;
-        topic.partitions[i].committed_metadata = call->offsets[i].metadata;
+        transactor_add_offset(&request, &call->offsets[i], x->arena);
     }
     err = EXCHANGE_ASK(txn_offset_commit, x, &request, &response, why);
     for (int32_t t = 0; !err && t < response.topics_count; t++) {

@@ -13,7 +13,6 @@
 struct transactor {
     struct client *client; /* borrowed, as are the texts */
     struct str id;         /* also the group whose offsets it commits */
-    struct str topic;      /* of these offsets */
     int32_t timeout_ms;
     int64_t producer_id; /* out */
     int16_t epoch;       /* out */
@@ -23,7 +22,8 @@ struct transactor {
 /* Fences earlier producers with this id, and aborts their transaction. */
 MUST_USE enum err transactor_init(struct transactor *transactor,
                                   struct why *why);
-/* Commits the flushed records with these offsets. One of the two must exist. */
+/* Commits the flushed records with these offsets. One of the two must exist.
+ * offsets: each names its topic; those of one topic follow each other. */
 MUST_USE enum err transactor_commit(struct transactor *transactor,
                                     const struct member_offset *offsets,
                                     int32_t count, struct why *why);

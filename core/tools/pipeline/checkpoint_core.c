@@ -49,6 +49,10 @@ struct str checkpoint_write(const struct checkpoint *checkpoint,
         arena, PIPELINE_CHECKPOINT "=%" PRId64 " state=%s:%" PRId64 ":%" PRId64,
         checkpoint->number, id, checkpoint->state.keys,
         checkpoint->state.checksum);
+    if (checkpoint->state.time_ms > 0) {
+        text = arena_printf(arena, "%s time=%" PRId64, text.ptr,
+                            checkpoint->state.time_ms);
+    }
     for (int32_t i = 0; i < sources + checkpoint->outputs_count; i++) {
         const struct checkpoint_topic *topic =
             i < sources ? &checkpoint->sources[i]
@@ -135,6 +139,9 @@ static bool checkpoint_read_word(struct str text, struct arena *arena,
         return checkpoint_read_topic(
             text, arena,
             ARRAY_PUSH_LEAN(arena, out->outputs, out->outputs_count));
+    }
+    if (str_eq(name, STR_LIT("time"))) {
+        return checkpoint_read_number(text, 0, INT64_MAX, &out->state.time_ms);
     }
     return !str_eq(name, STR_LIT("state")) ||
            (uuid_parse(checkpoint_take(&text, ':'), &out->state.id) &&

@@ -4,6 +4,7 @@
  *
  *   checkpoint=NUMBER          comes first, and rises with each commit
  *   state=ID:KEYS:CHECKSUM     the state's topic and its entries
+ *   time=MS                    the highest time of an entry that has been due
  *   source=ID:COUNT[:MARKS]    one for each source: the next offsets to read
  *   output=ID:COUNT[:MARKS]    one for each target and NAME.dlq: lower bounds
  *                              of their ends
@@ -36,6 +37,7 @@ struct checkpoint_state {
     struct uuid id; /* zero: there is no state */
     int64_t keys;
     int64_t checksum;
+    int64_t time_ms; /* 0: no entry has been due */
 };
 
 struct checkpoint {

@@ -3,54 +3,122 @@
 
 enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000, CLOCK_NO_TIMESTAMP = -1 };
 
+/* The timestamp of a stray record is ahead of over a quarter of those behind
+ * it. Their minimum would not do: one device with a slow clock could hold it
+ * for ever. */
+static bool clock_is_stray(const int64_t *times, size_t count)
+{
+    size_t followers = MIN(count - 1, (size_t)CLOCK_LOOKAHEAD);
+    size_t older = 0;
+
+    for (size_t i = 1; i <= followers; i++) {
+        older += times[i] >= 0 && times[i] < times[0];
+    }
+    return older > followers / 4;
+}
+
+/* A record that arrives within `grace` of its timestamp is at most that much
+ * older than any record before it. So each timestamp that is not a stray one is
+ * a safe time. A stray record is taken at once. */
+void clock_judge_next(struct clock_partition *part, const int64_t *times,
+                      size_t count, int64_t wall_ms)
+{
+    int64_t time_ms = MIN(MAX(times[0], CLOCK_NO_TIMESTAMP), wall_ms);
+    /* No record follows that could show a stray timestamp in an import. */
+    bool is_unproven = count == 1 && wall_ms < part->quiet_at_ms &&
+                       time_ms >= wall_ms - CLOCK_OLD_MS;
+
+    part->next_ms = time_ms > part->newest_ms && !clock_is_stray(times, count)
+                        ? time_ms
+                        : part->newest_ms;
+    if (!is_unproven) {
+        part->newest_ms = part->next_ms;
+    }
+}
+
+static bool clock_is_quiet(const struct clock_partition *part)
+{
+    return part->is_at_end &&
+           part->asked_ms >= MAX(part->quiet_at_ms, part->grouped_until_ms);
+}
+
 /* A partition that is read to its end follows the wall time, or an idle
  * partition would keep all timers from running. So does a partition whose
  * records have no timestamps. */
 static int64_t clock_time_of(const struct clock_partition *part)
 {
-    return (part->is_at_end && part->asked_ms >= part->quiet_at_ms) ||
-                   part->newest_ms == CLOCK_NO_TIMESTAMP
-               ? part->asked_ms
-               : part->newest_ms;
+    if (part->newest_ms == CLOCK_NO_TIMESTAMP) {
+        return part->asked_ms;
+    }
+    if (!clock_is_quiet(part)) {
+        return part->newest_ms;
+    }
+    return part->has_next ? MIN(part->next_ms, part->asked_ms) : part->asked_ms;
 }
 
-int32_t clock_find_slowest(const struct clock_partition *partitions,
-                           int32_t count)
+/* Returns whether it has got old records. More may follow, as in an import, and
+ * a jump to the wall time would close their windows too early. */
+static bool clock_note_arrivals(struct clock_partition *part, int64_t wall_ms)
 {
-    int32_t slowest = 0;
+    bool has_risen =
+        part->newest_ms > part->seen_ms && part->end > part->seen_end;
+    bool is_old = has_risen && part->newest_ms < wall_ms - CLOCK_OLD_MS;
 
-    for (int32_t i = 1; i < count; i++) {
-        if (clock_time_of(&partitions[i]) <
-            clock_time_of(&partitions[slowest])) {
-            slowest = i;
-        }
+    if (has_risen) {
+        part->seen_ms = part->newest_ms;
+        part->seen_end = part->end;
+        part->quiet_at_ms = is_old ? wall_ms + CLOCK_QUIET_MS : 0;
     }
-    return slowest;
+    /* The wall time may have gone back. */
+    part->quiet_at_ms = MIN(part->quiet_at_ms, wall_ms + CLOCK_QUIET_MS);
+    part->grouped_until_ms =
+        MIN(part->grouped_until_ms, wall_ms + CLOCK_QUIET_MS);
+    return is_old;
 }
 
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms)
 {
-    int64_t time_ms;
+    /* A timestamp in the future must not make entries due early. */
+    int64_t time_ms = wall_ms;
+    bool had_old = false;
+    bool has_old = false;
 
     for (int32_t i = 0; i < count; i++) {
-        struct clock_partition *part = &partitions[i];
-
-        if (part->newest_ms > part->seen_ms && part->end > part->seen_end) {
-            part->seen_ms = part->newest_ms;
-            part->seen_end = part->end;
-            /* More old records may follow, as in an import. A jump to the wall
-             * time would close their windows too early. */
-            part->quiet_at_ms = part->newest_ms < wall_ms - CLOCK_OLD_MS
-                                    ? wall_ms + CLOCK_QUIET_MS
-                                    : 0;
-        }
-        /* The wall time may have gone back. */
-        part->quiet_at_ms = MIN(part->quiet_at_ms, wall_ms + CLOCK_QUIET_MS);
+        had_old |= wall_ms < partitions[i].quiet_at_ms;
+        has_old |= clock_note_arrivals(&partitions[i], wall_ms);
     }
-    time_ms = clock_time_of(&partitions[clock_find_slowest(partitions, count)]);
-    /* A timestamp in the future must not make entries due early. */
-    return MIN(time_ms, wall_ms);
+    for (int32_t i = 0; i < count; i++) {
+        if (has_old && !had_old) {
+            partitions[i].grouped_until_ms = wall_ms + CLOCK_QUIET_MS;
+        }
+        time_ms = MIN(time_ms, clock_time_of(&partitions[i]));
+    }
+    return time_ms;
+}
+
+bool clock_is_grouping(const struct clock_partition *partitions,
+                       int64_t wall_ms)
+{
+    return wall_ms < partitions[0].grouped_until_ms;
+}
+
+int64_t clock_find_stall(const struct clock_partition *partitions,
+                         int32_t count)
+{
+    int64_t time_ms = INT64_MAX;
+
+    for (int32_t i = 0; i < count; i++) {
+        if (!partitions[i].has_next && !clock_is_quiet(&partitions[i])) {
+            time_ms = MIN(time_ms, clock_time_of(&partitions[i]));
+        }
+    }
+    return time_ms;
+}
+
+bool clock_is_behind(const struct clock_partition *part, int64_t wall_ms)
+{
+    return !part->is_at_end || part->next_ms < wall_ms - CLOCK_OLD_MS;
 }
 
 /* An entry that is long overdue shows that the clock is held, for example by an

@@ -1,8 +1,8 @@
 /* clock_core.h - the time of a pipeline, by which entries of its state are due.
  *
- * It is the minimum over the source's partitions. In a backlog it follows the
- * records, so windows are whole. On a quiet topic it follows the wall time, so
- * they still close.
+ * It is the minimum over the partitions of all sources. In a backlog it follows
+ * the records, so windows are whole. On a quiet topic it follows the wall time,
+ * so they still close.
  *
  * Old records that keep arriving count as a backlog too, although the worker
  * keeps up with them. They come from an import, or from the backlog of an
@@ -14,23 +14,41 @@
 
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
+enum { CLOCK_LOOKAHEAD = 100 }; /* the records that judge a timestamp */
+
 struct clock_partition {
-    int64_t newest_ms; /* its highest timestamp so far, or CLOCK_HELD */
+    int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */
+    bool has_next;     /* a fetched record waits */
+    int64_t next_ms;   /* that record's time in the merge */
     bool is_at_end;    /* its last fetch has reached the high watermark */
     int64_t asked_ms;  /* the wall time before that fetch */
     int64_t end;       /* its high watermark */
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;
     int64_t seen_end;
-    int64_t quiet_at_ms; /* from then on, the old records have ended */
+    int64_t quiet_at_ms;      /* from then on, the old records have ended */
+    int64_t grouped_until_ms; /* see clock_is_grouping() */
 };
+
+/* Judges the timestamp of the partition's next record by those that follow it.
+ * times: `count` of them, from the next record on; -1 stands for none. */
+void clock_judge_next(struct clock_partition *part, const int64_t *times,
+                      size_t count, int64_t wall_ms);
 
 /* Returns the time. */
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms);
-/* The partition that holds the clock back. */
-int32_t clock_find_slowest(const struct clock_partition *partitions,
-                           int32_t count);
+/* Whether old records have just begun to arrive. Their partitions do not get
+ * them at the same moment, so for a short time all count as a backlog. */
+bool clock_is_grouping(const struct clock_partition *partitions,
+                       int64_t wall_ms);
+/* The time up to which a backlog may be read, if no state may be added that the
+ * clock could not free: that of the slowest partition that waits for a
+ * transaction or for more old records. INT64_MAX: there is none. */
+int64_t clock_find_stall(const struct clock_partition *partitions,
+                         int32_t count);
+/* Whether its next record is part of a backlog. */
+bool clock_is_behind(const struct clock_partition *part, int64_t wall_ms);
 
 enum { CLOCK_WAIT_MS_MIN = 10, CLOCK_WAIT_MS_MAX = 500 };
 

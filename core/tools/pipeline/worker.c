@@ -2,11 +2,9 @@
  * commit. */
 #include "tools/pipeline/worker.h"
 
-#include "base/mem.h"
 #include "io/loop/child.h"
 #include "tools/pipeline/worker_private.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 enum {
@@ -14,8 +12,11 @@ enum {
     WORKER_COMMIT_MS_MAX = 100, /* from a call to its commit */
     WORKER_COMMIT_BYTES = 8 << 20,
     /* A timer can set another timer that is due at once. This limits such calls
-     * between two fetches, so that the source is still read. */
+     * between two fetches, so that the sources are still read. */
     WORKER_CHAINED_TIMERS = 10000,
+    /* Timers run after so many records, or this share of `memory`. */
+    WORKER_ROUND_RECORDS = 1000,
+    WORKER_ROUND_SHARE = 8,
 };
 
 bool worker_is_meant(int argc, char **argv)
@@ -24,14 +25,19 @@ bool worker_is_meant(int argc, char **argv)
            child_is_self();
 }
 
-/* Reads the lookups again after each answer of the source, so that a record
- * finds all lookup rows that were committed before it. */
+/* Reads the lookups again after each answer of a source, so that a record finds
+ * all lookup rows that were committed before it. */
 static enum err worker_update_lookups(struct worker *worker)
 {
-    if (worker->lookups_answers == worker->source.answers) {
+    int64_t answers = 0;
+
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        answers += worker->receivers[i].answers;
+    }
+    if (worker->lookups_answers == answers) {
         return ERR_NONE;
     }
-    worker->lookups_answers = worker->source.answers;
+    worker->lookups_answers = answers;
     return worker_read_lookups(worker);
 }
 
@@ -65,53 +71,41 @@ static enum err worker_pass(struct worker *worker)
 
 /* The record at which the last worker has failed gets a transaction of its own.
  * If a target rejects its output again, all records before it are committed. */
-static enum err worker_handle(struct worker *worker,
-                              const struct receiver_record *record)
+static enum err worker_handle(struct worker *worker, struct worker_input *input)
 {
-    int64_t *position = &worker->source.partitions[record->partition].position;
-    int64_t *newest_ms = &worker->clock[record->partition].newest_ms;
-    bool is_suspect = record->offset == worker->suspect.offset &&
-                      record->partition == worker->suspect.partition;
-    enum err err = worker_update_lookups(worker);
+    bool is_suspect =
+        worker_has_suspect(worker, input) &&
+        worker_position_of(input).offset == worker->suspect.offset;
+    enum err err = is_suspect ? worker_commit(worker) : ERR_NONE;
 
     /* A commit during the call must not cover this record, because its output
-     * is not queued yet. */
-    *position = record->offset;
-    if (!err && is_suspect) {
-        err = worker_commit(worker);
-    }
-    err = err ? err : worker_script_record(worker, record);
+     * is not queued yet. So the record stays first until the call has ended. */
+    err = err ? err : worker_script_record(worker, input);
     if (err) {
         return err;
     }
-    *position = record->offset + 1;
-    *newest_ms = MAX(*newest_ms, record->timestamp_ms);
+    worker_merge_pass(worker, input);
     worker->report.counters[WORKER_RECORDS]++;
     return is_suspect ? worker_pass(worker) : worker_limit_transaction(worker);
 }
 
-static bool worker_take(void *arg, const struct receiver_record *record)
+/* Handles the records between two runs of the timers. */
+static enum err worker_run_records(struct worker *worker)
 {
-    struct worker *worker = arg;
+    size_t state_bytes_max =
+        store_bytes(worker->state.store) +
+        worker_state_room_bytes(worker) / WORKER_ROUND_SHARE;
+    struct worker_input *input;
+    enum err err = ERR_NONE;
 
-    worker->err = worker_handle(worker, record);
-    return !worker->err && !worker_is_stopping &&
-           store_bytes(worker->state.store) <= worker->state_bytes_mark;
-}
-
-static void worker_note_missed(struct worker *worker,
-                               struct receiver_partition *part)
-{
-    char *text =
-        mem_printf("%" PRId64 " offsets of \"%.*s-%" PRId32
-                   "\" were deleted before they were read; if retention did "
-                   "that, raise the topic's retention.ms or retention.bytes",
-                   part->missed, STR_ARG(worker->source.topic), part->index);
-
-    worker_report_log(NULL, TRACE_WARN, str_of(text));
-    worker->report.counters[WORKER_MISSED] += part->missed;
-    part->missed = 0;
-    mem_free(text);
+    for (int left = WORKER_ROUND_RECORDS;
+         !err && left > 0 && !worker_is_stopping &&
+         store_bytes(worker->state.store) <= state_bytes_max &&
+         (input = worker_merge_next(worker)) != NULL;
+         left--) {
+        err = worker_handle(worker, input);
+    }
+    return err;
 }
 
 /* The time until the next commit is allowed. */
@@ -123,31 +117,27 @@ static int worker_pause_ms(const struct worker *worker)
 
 static enum err worker_fetch(struct worker *worker)
 {
-    int wait_ms = worker_clock_pace(worker);
+    int wait_ms = worker_merge_prepare_fetch(worker);
     int return_ms = worker_has_changes(worker) ? worker_pause_ms(worker)
+                    : worker->merge.bytes > 0  ? CLOCK_WAIT_MS_MIN
                                                : 2 * CLOCK_WAIT_MS_MAX;
     struct why why = {""};
-    enum err err = receiver_follow(&worker->source, wait_ms, return_ms, &why);
+    enum err err = receiver_follow(worker->receivers, worker->sources_count,
+                                   wait_ms, return_ms, &why);
 
-    /* A failure in worker_take() has already set worker->why: keep it. */
-    if (worker->err) {
-        return worker->err;
-    }
     if (err) {
         return why_set(&worker->why, err, "%s", why.text);
     }
-    for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        worker_source_note_cut(worker, &worker->source.partitions[i]);
-        if (worker->source.partitions[i].missed > 0) {
-            worker_note_missed(worker, &worker->source.partitions[i]);
-        }
+    for (int32_t i = 0; i < worker->merge.count; i++) {
+        worker_source_note_losses(worker, &worker->merge.inputs[i]);
     }
+    worker_merge_note_fetch(worker);
     return worker_update_lookups(worker);
 }
 
 static enum err worker_run_timers(struct worker *worker)
 {
-    int64_t clock_ms = worker_clock_advance(worker);
+    int64_t clock_ms = worker_merge_advance(worker);
     size_t left = store_count(worker->state.store) + WORKER_CHAINED_TIMERS;
     enum err err = ERR_NONE;
 
@@ -164,11 +154,12 @@ static enum err worker_run_timers(struct worker *worker)
  * record at which the last worker failed. */
 static bool worker_is_past_suspect(const struct worker *worker)
 {
-    for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        const struct receiver_partition *part = &worker->source.partitions[i];
+    for (int32_t i = 0; i < worker->merge.count; i++) {
+        const struct worker_input *input = &worker->merge.inputs[i];
 
-        if (part->asked_ms == 0 || (i == worker->suspect.partition &&
-                                    part->position <= worker->suspect.offset)) {
+        if (input->fetched->asked_ms == 0 ||
+            (worker_has_suspect(worker, input) &&
+             worker_position_of(input).offset <= worker->suspect.offset)) {
             return false;
         }
     }
@@ -179,7 +170,11 @@ static enum err worker_turn(struct worker *worker)
 {
     enum err err = worker_fetch(worker);
 
-    err = err ? err : worker_run_timers(worker);
+    do {
+        err = err ? err : worker_run_records(worker);
+        err = err ? err : worker_run_timers(worker);
+        worker_merge_begin_round(worker);
+    } while (!err && !worker_is_stopping && worker_merge_next(worker) != NULL);
     if (err) {
         return err;
     }
@@ -191,7 +186,7 @@ static enum err worker_turn(struct worker *worker)
 
 int worker_main(void)
 {
-    struct worker worker = {.source = {.take = worker_take, .arg = &worker},
+    struct worker worker = {.merge.stall_ms = INT64_MAX,
                             .failed_at = WORKER_NOWHERE};
     enum err err = worker_start(&worker);
 

@@ -19,6 +19,17 @@ static void worker_take_ids(const struct jsontree *row,
     must(uuid_parse(jsontree_member(row, "origin")->text, &topic->origin));
 }
 
+static void worker_take_source(const struct jsontree *row,
+                               struct worker_source *source)
+{
+    worker_take_ids(row, &source->positions);
+    for (const struct jsontree *at = jsontree_member(row, "cut_epochs")->first;
+         at != NULL; at = at->next) {
+        *ARRAY_PUSH_LEAN(&source->worker->arena, source->cut_epochs,
+                         source->cut_epochs_count) = (int32_t)at->whole;
+    }
+}
+
 static void worker_take_facts(void *arg, const struct jsontree *row,
                               struct str line)
 {
@@ -31,13 +42,9 @@ static void worker_take_facts(void *arg, const struct jsontree *row,
         worker->history.stored = checkpoint_read(
             jsontree_member(row, "checkpoint")->text, &worker->arena);
     }
-    if (str_eq(name, worker->source.topic)) {
-        worker_take_ids(row, &worker->positions);
-        for (const struct jsontree *at =
-                 jsontree_member(row, "cut_epochs")->first;
-             at != NULL; at = at->next) {
-            *ARRAY_PUSH_LEAN(&worker->arena, worker->cut_epochs,
-                             worker->cut_epochs_count) = (int32_t)at->whole;
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        if (str_eq(name, worker->source_names[i])) {
+            worker_take_source(row, &worker->sources[i]);
         }
     }
     for (struct worker_output *at = worker->outputs; at <= worker->state_output;
@@ -56,10 +63,11 @@ static void worker_take_facts(void *arg, const struct jsontree *row,
 /* The sync makes the worker's broker apply the predecessor's last commit. */
 enum err worker_checkpoint_load(struct worker *worker)
 {
-    struct str names[ARRAY_COUNT(worker->outputs) + 1] = {worker->source.topic};
-    int32_t count = 1;
+    struct str names[ARRAY_COUNT(worker->outputs) + PIPELINE_SOURCES_MAX];
+    int32_t count = worker->sources_count;
     enum err err = ask_sync("", &worker->why);
 
+    memcpy(names, worker->source_names, sizeof(worker->source_names));
     for (const struct worker_output *at = worker->outputs;
          at < worker->state_output + worker->has_state; at++) {
         names[count++] = at->topic;
@@ -85,7 +93,8 @@ static struct checkpoint_state worker_sum_up_state(const struct worker *worker)
     return (struct checkpoint_state){
         .id = worker->state_output->ends.id,
         .keys = (int64_t)store_count(worker->state.store),
-        .checksum = (int64_t)(store_checksum(worker->state.store) >> 1)};
+        .checksum = (int64_t)(store_checksum(worker->state.store) >> 1),
+        .time_ms = store_time_ms(worker->state.store)};
 }
 
 static bool worker_is_accepted(const struct worker *worker,
@@ -146,7 +155,8 @@ static enum err worker_find_cuts(struct worker_output *output,
             marks[i] = CHECKPOINT_NO_MARK;
             if (cuts->count++ == 0) {
                 cuts->topic = output->topic;
-                cuts->place = (struct worker_place){i, ends[i].offset};
+                cuts->place = (struct worker_place){.partition = i,
+                                                    .offset = ends[i].offset};
             }
         }
     }
@@ -227,17 +237,19 @@ struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
                                   struct arena *arena)
 {
     struct checkpoint_topic outputs[ARRAY_COUNT(worker->outputs)];
+    struct checkpoint_topic sources[PIPELINE_SOURCES_MAX];
     struct checkpoint next = {.number = worker->checkpoint_number,
                               .state = worker_sum_up_state(worker),
-                              .sources = &worker->positions,
-                              .sources_count = 1,
+                              .sources = sources,
+                              .sources_count = worker->sources_count,
                               .outputs = outputs};
 
-    for (int32_t i = 0; i < worker->positions.count; i++) {
-        const struct receiver_partition *part = &worker->source.partitions[i];
-
-        worker->positions.marks[i] =
-            (struct checkpoint_mark){part->position, part->epoch};
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        sources[i] = worker->sources[i].positions;
+        for (int32_t p = 0; p < sources[i].count; p++) {
+            sources[i].marks[p] =
+                worker_position_of(&worker->sources[i].inputs[p]);
+        }
     }
     for (const struct worker_output *at = worker->outputs;
          at < worker->state_output; at++) {

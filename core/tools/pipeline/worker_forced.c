@@ -159,8 +159,9 @@ enum err worker_check_forced(struct worker *worker)
     struct str text = STR_LIT("");
     enum err err = ERR_NONE;
 
-    for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        continues |= worker->committed[i].mark.offset >= 0;
+    for (int32_t i = 0; i < worker->merge.count; i++) {
+        continues |=
+            worker_committed_of(worker, &worker->merge.inputs[i])->offset >= 0;
     }
     if (history->stored != NULL ||
         !continues) { /* it has run here, or starts anew */

@@ -11,22 +11,36 @@
 /* The estimated size of a record without its key, value and headers. */
 enum { WORKER_RECORD_BYTES = 40 };
 
-/* A topic has rejected a record. `line` names the source record that caused it,
- * as offset * partitions + partition. It is negative for the state and for the
- * output of on_due. */
+/* The number by which a sender names the record that has caused an output. It
+ * is negative for the state and for the output of on_due. */
+static int64_t worker_line_of(const struct worker *worker,
+                              struct worker_place cause)
+{
+    const struct merge *merge = &worker->merge;
+
+    return cause.offset < 0
+               ? -1
+               : cause.offset * merge->count +
+                     (worker->sources[cause.source].inputs - merge->inputs) +
+                     cause.partition;
+}
+
+/* A topic has rejected a record. */
 static void worker_output_refused(void *arg, int64_t line, struct str reason)
 {
     const struct worker_output *output = arg;
     struct worker *worker = output->worker;
-    int32_t count = worker->source.partition_count;
+    int32_t count = worker->merge.count;
 
     sender_set_discarding(output->sender, true);
     if (worker->err) {
         return;
     }
     if (line >= 0) {
-        worker->failed_at =
-            (struct worker_place){(int32_t)(line % count), line / count};
+        const struct worker_input *input = &worker->merge.inputs[line % count];
+
+        worker->failed_at = (struct worker_place){
+            input->source, input->fetched->index, line / count};
     }
     worker->rejected_by = output->topic;
     (void)why_set(&worker->unquoted, ERR_INVALID_RECORD,
@@ -89,13 +103,12 @@ enum err worker_output_add(struct worker_output *output,
     worker->output_bytes += record->key.len + record->value.len +
                             record->headers_encoded.len + WORKER_RECORD_BYTES;
     why.text[0] = '\0';
-    err = sender_add(output->sender,
-                     &(struct sender_record){
-                         .record = *record,
-                         .line = cause.offset * worker->source.partition_count +
-                                 cause.partition,
-                         .partition = partition},
-                     &why);
+    err = sender_add(
+        output->sender,
+        &(struct sender_record){.record = *record,
+                                .line = worker_line_of(worker, cause),
+                                .partition = partition},
+        &why);
     return worker_output_result(worker, err, &why);
 }
 
@@ -108,20 +121,21 @@ enum err worker_output_flush(struct worker_output *output)
 }
 
 /* After a cut, the same offset can come again in another epoch. */
-static bool worker_has_moved(const struct worker *worker, int32_t partition)
+static bool worker_has_moved(const struct worker *worker,
+                             const struct worker_input *input)
 {
-    const struct receiver_partition *part =
-        &worker->source.partitions[partition];
-    struct checkpoint_mark committed = worker->committed[partition].mark;
+    struct checkpoint_mark position = worker_position_of(input);
+    const struct checkpoint_mark *committed =
+        worker_committed_of(worker, input);
 
-    return part->position != committed.offset ||
-           (worker->has_checkpoints && part->epoch != committed.epoch);
+    return position.offset != committed->offset ||
+           (worker->has_checkpoints && position.epoch != committed->epoch);
 }
 
 bool worker_has_changes(const struct worker *worker)
 {
-    for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        if (worker_has_moved(worker, i)) {
+    for (int32_t i = 0; i < worker->merge.count; i++) {
+        if (worker_has_moved(worker, &worker->merge.inputs[i])) {
             return true;
         }
     }
@@ -174,46 +188,52 @@ static enum err worker_flush(struct worker *worker, struct arena *arena)
     return err;
 }
 
-/* The table `losses` takes all other offsets of a commit for processed. */
-static struct str worker_mark_gap(struct receiver_partition *part,
-                                  struct str metadata, struct arena *arena)
+/* The table `losses` takes all other offsets of a commit for processed. A fetch
+ * can find a gap before the worker has come to it. */
+static void worker_mark_gap(struct receiver_partition *part,
+                            struct member_offset *offset, struct arena *arena)
 {
-    long long end = part->gap_end;
-
-    part->gap_end = 0;
-    return end == 0 ? metadata
-                    : arena_printf(arena, "%.*s" LOSS_GAP_MARK "%lld-%lld",
-                                   STR_ARG(metadata),
-                                   (long long)part->gap_first, end);
+    if (part->gap_end == 0 || offset->offset <= part->gap_first) {
+        return;
+    }
+    offset->metadata = arena_printf(
+        arena, "%.*s" LOSS_GAP_MARK "%lld-%lld", STR_ARG(offset->metadata),
+        (long long)part->gap_first, (long long)part->gap_end);
+    if (offset->offset >= part->gap_end) {
+        part->gap_end = 0;
+    }
 }
 
-/* The offset of partition 0 carries the checkpoint, so each commit has it. */
+/* The offset of the first source's partition 0 carries the checkpoint, so each
+ * commit has that offset. */
 static enum err worker_end_transaction(struct worker *worker,
                                        struct arena *arena)
 {
-    const struct receiver *source = &worker->source;
+    const struct merge *merge = &worker->merge;
     struct member_offset *offsets =
-        arena_array(arena, (size_t)source->partition_count, sizeof(*offsets));
+        arena_array(arena, (size_t)merge->count, sizeof(*offsets));
     int32_t count = 0;
 
-    for (int32_t i = 0; i < source->partition_count; i++) {
-        struct receiver_partition *part = &source->partitions[i];
-        struct member_offset offset = {.partition = i,
-                                       .offset = part->position,
+    for (int32_t i = 0; i < merge->count; i++) {
+        const struct worker_input *input = &merge->inputs[i];
+        struct checkpoint_mark position = worker_position_of(input);
+        struct member_offset offset = {.topic =
+                                           worker->source_names[input->source],
+                                       .partition = input->fetched->index,
+                                       .offset = position.offset,
                                        .leader_epoch = -1,
                                        .metadata = STR_LIT("")};
 
         if (worker->has_checkpoints) {
-            offset.leader_epoch = part->epoch;
+            offset.leader_epoch = position.epoch;
             offset.metadata = i == 0
                                   ? worker_checkpoint_text(worker, false, arena)
                                   : STR_LIT(PIPELINE_CHECKPOINT);
         }
-        if (worker_has_moved(worker, i) ||
+        if (worker_has_moved(worker, input) ||
             (i == 0 && worker->has_checkpoints)) {
-            worker->committed[i].mark =
-                (struct checkpoint_mark){part->position, part->epoch};
-            offset.metadata = worker_mark_gap(part, offset.metadata, arena);
+            *worker_committed_of(worker, input) = position;
+            worker_mark_gap(input->fetched, &offset, arena);
             offsets[count++] = offset;
         }
     }

@@ -5,6 +5,7 @@
 #ifndef PIPELINE_WORKER_PRIVATE_H
 #define PIPELINE_WORKER_PRIVATE_H
 
+#include "base/heap.h"
 #include "base/jsontree.h"
 #include "base/trace.h"
 #include "cluster/replica/wall_core.h"
@@ -16,9 +17,45 @@
 #include "tools/client/transactor.h"
 #include "tools/pipeline/clock_core.h"
 #include "tools/pipeline/history_core.h"
+#include "tools/pipeline/prefetch_core.h"
 #include "tools/client/schema_lookup.h"
 
 #include <signal.h>
+
+/* A partition of a source. */
+struct worker_input {
+    int32_t source;
+    struct receiver_partition *fetched; /* its position is behind the queue */
+    struct prefetch queue;
+    struct clock_partition *clock;
+    struct heap_node place; /* in the merge */
+    bool must_fetch;        /* before the merge can go on */
+};
+
+/* A topic or view of `from`. */
+struct worker_source {
+    struct worker *worker;
+    struct receiver *receiver;
+    struct schema_lookup schemas;
+    struct worker_input *inputs;      /* by partition */
+    struct history_offset *committed; /* by partition */
+    struct checkpoint_topic positions;
+    int32_t *cut_epochs; /* see mirror_facts_core.h */
+    int32_t cut_epochs_count;
+};
+
+/* The partitions of all sources, in their order. See worker_merge.c. */
+struct merge {
+    struct worker_input *inputs;
+    struct clock_partition *clocks;
+    int32_t count;
+    struct heap order; /* of the inputs that have records, or must fetch */
+    size_t bytes;      /* of all queues */
+    size_t share_bytes;
+    int64_t stall_ms; /* see clock_find_stall() */
+    struct wall_core wall;
+    int64_t wall_ms; /* as last read */
+};
 
 /* A topic that the worker writes. */
 struct worker_output {
@@ -66,22 +103,20 @@ struct worker {
     struct member *member;
     struct transactor transactor;
 
-    struct receiver source;
-    int32_t *cut_epochs; /* of the source: see mirror_facts_core.h */
-    int32_t cut_epochs_count;
-    struct history_offset *committed; /* by partition */
-    struct clock_partition *clock;    /* by partition */
-    struct wall_core wall;
-    size_t state_bytes_mark; /* beyond it, the rest of an answer is dropped */
+    struct str source_names[PIPELINE_SOURCES_MAX];
+    struct receiver receivers[PIPELINE_SOURCES_MAX];
+    struct worker_source sources[PIPELINE_SOURCES_MAX];
+    int32_t sources_count;
+    struct merge merge;
 
     struct plugin_program *program; /* NULL: records are copied */
     struct processor *processor;
-    struct schema_lookup schemas;
+    int32_t called_source; /* of the present call */
     enum attachment_on_error on_error;
     struct worker_table state;
     struct worker_table lookups[PIPELINE_LOOKUPS_MAX];
     int32_t lookups_count;
-    int64_t lookups_answers; /* source.answers when they were last read */
+    int64_t lookups_answers; /* the sources' answers when they were last read */
 
     /* The targets, then the two below. */
     struct worker_output outputs[PIPELINE_TARGETS_MAX + 2];
@@ -98,7 +133,6 @@ struct worker {
     enum mismatch mismatch; /* that `why` describes */
     int64_t checkpoint_number;
     struct history history;
-    struct checkpoint_topic positions; /* in the source */
 
     struct worker_place suspect; /* where the last worker has failed */
     bool has_passed;             /* that failure */
@@ -111,10 +145,28 @@ struct worker {
     struct worker_place failed_at;
 };
 
+/* The group's offset in the partition. */
+static inline struct checkpoint_mark *
+worker_committed_of(const struct worker *worker,
+                    const struct worker_input *input)
+{
+    return &worker->sources[input->source]
+                .committed[input->fetched->index]
+                .mark;
+}
+
+/* Whether the last worker has failed at a record of this partition. */
+static inline bool worker_has_suspect(const struct worker *worker,
+                                      const struct worker_input *input)
+{
+    return input->source == worker->suspect.source &&
+           input->fetched->index == worker->suspect.partition;
+}
+
 /* Set by SIGTERM. */
 extern volatile sig_atomic_t worker_is_stopping;
 
-/* worker_start.c: all steps before the first fetch from the source. */
+/* worker_start.c: all steps before the first fetch from the sources. */
 MUST_USE enum err worker_start(struct worker *worker);
 /* Leaves the group and frees all, also after a failed start. */
 void worker_close(struct worker *worker);
@@ -124,7 +176,7 @@ MUST_USE enum err worker_script_open(struct worker *worker);
 /* Each calls the script and queues its output. If the call stops the pipeline,
  * it first commits all earlier calls. */
 MUST_USE enum err worker_script_record(struct worker *worker,
-                                       const struct receiver_record *record);
+                                       const struct worker_input *from);
 MUST_USE enum err worker_script_due(struct worker *worker);
 
 /* worker_source.c: prepares a receiver for all partitions, from offset 0. */
@@ -134,9 +186,10 @@ MUST_USE enum err worker_open_receiver(struct worker *worker,
 MUST_USE enum err worker_source_open(struct worker *worker);
 /* Moves to the offsets at which the worker continues. */
 MUST_USE enum err worker_source_seek(struct worker *worker);
-/* Logs that the partition was cut, if part->lost says so. */
-void worker_source_note_cut(struct worker *worker,
-                            struct receiver_partition *part);
+/* After a fetch: logs that the partition was cut, or that records were deleted
+ * before they were read. */
+void worker_source_note_losses(struct worker *worker,
+                               const struct worker_input *input);
 /* Tells the group and the broker that it is alive. Long loops call it often. */
 MUST_USE enum err worker_heartbeat(struct worker *worker);
 
@@ -162,16 +215,32 @@ MUST_USE enum err worker_find_epoch_ends(struct worker *worker, struct str name,
                                          struct arena *arena,
                                          struct checkpoint_mark **out);
 
-/* worker_clock.c: STORE_NEVER if no entry has a time. */
-int64_t worker_next_due_ms(const struct worker *worker);
-/* After a fetch. Returns the time up to which entries are due. */
-int64_t worker_clock_advance(struct worker *worker);
+/* worker_merge.c: lists the partitions of the opened receivers. */
+void worker_merge_open(struct worker *worker);
+void worker_merge_close(struct worker *worker);
 /* Chooses the partitions of the next fetch, and returns how long it may wait.
  */
-int worker_clock_pace(struct worker *worker);
+int worker_merge_prepare_fetch(struct worker *worker);
+void worker_merge_note_fetch(struct worker *worker);
+/* Returns the time up to which entries are due. */
+int64_t worker_merge_advance(struct worker *worker);
+/* After the timers: decides how far backlogs may be read until they run again.
+ */
+void worker_merge_begin_round(struct worker *worker);
+/* The partition whose first record comes next. NULL: a fetch must come first.
+ */
+struct worker_input *worker_merge_next(const struct worker *worker);
+/* Moves behind that record. */
+void worker_merge_pass(struct worker *worker, struct worker_input *input);
+/* The next record to handle. A commit covers all records before it. */
+struct checkpoint_mark worker_position_of(const struct worker_input *input);
+/* STORE_NEVER if no entry has a time. */
+int64_t worker_next_due_ms(const struct worker *worker);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */
 MUST_USE enum err worker_restore_state(struct worker *worker);
+/* The part of `memory` that the lookups leave to the state. */
+size_t worker_state_room_bytes(const struct worker *worker);
 /* Reads the lookups up to their present ends. */
 MUST_USE enum err worker_read_lookups(struct worker *worker);
 

@@ -174,16 +174,18 @@ void worker_report_end(struct worker *worker, enum err err)
     }
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         if (at.offset >= 0 && texts[i]->text[0] != '\0') {
-            (void)why_wrap(
-                texts[i], err, "at offset %" PRId64 " of \"%.*s-%" PRId32 "\"",
-                at.offset, STR_ARG(worker->source.topic), at.partition);
+            (void)why_wrap(texts[i], err,
+                           "at offset %" PRId64 " of \"%.*s-%" PRId32 "\"",
+                           at.offset, STR_ARG(worker->source_names[at.source]),
+                           at.partition);
         }
     }
     JSON_ROW(memtext_open(&text), JSON_WORD("failure", worker->why.text),
              JSON_WORD("unquoted", worker->unquoted.text),
              JSON_TEXT("rejected_by", worker->rejected_by),
              JSON_NUMBER("mismatch", (int)worker->mismatch),
-             JSON_NUMBER("count", 1), JSON_NUMBER("partition", at.partition),
+             JSON_NUMBER("count", 1), JSON_NUMBER("source", at.source),
+             JSON_NUMBER("partition", at.partition),
              JSON_NUMBER("offset", at.offset));
     worker_report_send(&text);
 }

@@ -34,11 +34,14 @@ static enum err worker_script_load(struct worker *worker,
     const struct jsontree *list = jsontree_member(given, "files");
     struct plugin_file *files =
         arena_array(arena, members_count(list), sizeof(*files));
+    struct str targets[PIPELINE_TARGETS_MAX];
     struct plugin_spec spec = {
         .files = files,
         .options = jsontree_bytes(given, "options", arena),
-        .topic = worker->source.topic,
-        .partitions = worker->source.partition_count,
+        .topic = worker->source_names[0],
+        .partitions = worker->receivers[0].partition_count,
+        .pipeline = {worker->source_names, targets, worker->sources_count,
+                     worker->targets_count},
         .node_id = (int32_t)jsontree_number(given, "node_id"),
         .generation = (int32_t)jsontree_number(given, "generation"),
         .logs_load_once = true};
@@ -47,6 +50,9 @@ static enum err worker_script_load(struct worker *worker,
         files[spec.files_count++] =
             (struct plugin_file){jsontree_bytes(at, "name", arena),
                                  jsontree_bytes(at, "text", arena)};
+    }
+    for (int32_t i = 0; i < worker->targets_count; i++) {
+        targets[i] = worker->outputs[i].topic;
     }
     worker_set_variables(jsontree_member(given, "variables"), arena);
     runner_specify(ATTACHMENT_PROCESSOR,
@@ -115,9 +121,20 @@ enum err worker_script_open(struct worker *worker)
         &worker->processor, &worker->why);
 }
 
-static struct worker_place worker_place_of(const struct processor_input *input)
+/* Lets the next call see this source. Timers see the first one. */
+static void worker_choose_source(struct worker *worker, int32_t source)
 {
-    return (struct worker_place){input->partition, input->offset};
+    worker->called_source = source;
+    worker->context.topic = worker->source_names[source];
+    worker->context.decoder =
+        schema_lookup_decoder(&worker->sources[source].schemas);
+}
+
+static struct worker_place worker_place_of(const struct worker *worker,
+                                           const struct processor_input *input)
+{
+    return (struct worker_place){worker->called_source, input->partition,
+                                 input->offset};
 }
 
 static enum err worker_add_letter(struct worker *worker,
@@ -133,7 +150,7 @@ static enum err worker_add_letter(struct worker *worker,
                   .plugin = jsontree_member(given, "plugin")->text,
                   .version = plugin_program_manifest(worker->program)->version,
                   .reason = reason},
-        .topic = worker->source.topic,
+        .topic = worker->context.topic,
         .partition = input->partition,
         .offset = input->offset,
         .timestamp_ms = input->timestamp_ms,
@@ -142,9 +159,9 @@ static enum err worker_add_letter(struct worker *worker,
         .principal = worker->context.principal};
     struct arena arena = {0};
     struct batch_record letter = letter_make(&single, &arena);
-    enum err err =
-        worker_output_add(worker->letters_output, &letter,
-                          MAX(input->partition, 0), worker_place_of(input));
+    enum err err = worker_output_add(worker->letters_output, &letter,
+                                     MAX(input->partition, 0),
+                                     worker_place_of(worker, input));
 
     worker->report.counters[WORKER_DEAD_LETTERS]++;
     arena_reset(&arena);
@@ -191,7 +208,7 @@ static enum err worker_stop_at(struct worker *worker,
         return err;
     }
     worker_report_counters(worker);
-    worker->failed_at = worker_place_of(input);
+    worker->failed_at = worker_place_of(worker, input);
     err = why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
                   result->outcome == PROCESSOR_FAILED &&
                           !worker_is_withheld(worker, input->record)
@@ -210,7 +227,8 @@ static enum err worker_stop_at(struct worker *worker,
 
 static enum err worker_check_schemas(struct worker *worker)
 {
-    enum err err = schema_lookup_check(&worker->schemas, &worker->why);
+    enum err err = schema_lookup_check(
+        &worker->sources[worker->called_source].schemas, &worker->why);
 
     for (int32_t i = 0; !err && i < worker->lookups_count; i++) {
         err = schema_lookup_check(&worker->lookups[i].schemas, &worker->why);
@@ -231,15 +249,18 @@ static enum err worker_apply(struct worker *worker,
         return err;
     }
     counters[WORKER_TIMEOUTS] += result->timeouts;
+    counters[WORKER_LATE] +=
+        result->notes.is_late && (result->outcome == PROCESSOR_DONE ||
+                                  result->outcome == PROCESSOR_DEAD_LETTER);
     worker->report.has_called_script = worker->program != NULL;
     if (result->outcome == PROCESSOR_DONE) {
         worker_report_warning(worker, result->notes.nil_field);
         for (int32_t i = 0; !err && i < result->emits_count; i++) {
             const struct processor_emit *emit = &result->emits[i];
 
-            err =
-                worker_output_add(&worker->outputs[emit->target], &emit->record,
-                                  emit->partition, worker_place_of(input));
+            err = worker_output_add(&worker->outputs[emit->target],
+                                    &emit->record, emit->partition,
+                                    worker_place_of(worker, input));
         }
         return err;
     }
@@ -247,8 +268,8 @@ static enum err worker_apply(struct worker *worker,
         return worker_add_letter(worker, input, result->reason);
     }
     counters[WORKER_FAILED]++;
-    worker_report_error(worker, worker_place_of(input), input->record->key,
-                        result->reason);
+    worker_report_error(worker, worker_place_of(worker, input),
+                        input->record->key, result->reason);
     if (result->outcome == PROCESSOR_OVER_LIMIT ||
         worker->on_error == ATTACHMENT_STOP) {
         return worker_stop_at(worker, input, result);
@@ -272,23 +293,26 @@ static enum err worker_copy(struct worker *worker,
 
     for (int32_t i = 0; !err && i < worker->targets_count; i++) {
         err = worker_output_add(&worker->outputs[i], &copy, -1,
-                                worker_place_of(input));
+                                worker_place_of(worker, input));
     }
     return err;
 }
 
 enum err worker_script_record(struct worker *worker,
-                              const struct receiver_record *record)
+                              const struct worker_input *from)
 {
-    struct processor_input input = {.record = record->record,
-                                    .partition = record->partition,
-                                    .offset = record->offset,
-                                    .timestamp_ms = record->timestamp_ms};
+    const struct prefetched *next = prefetch_first(&from->queue);
+    struct processor_input input = {.record = &next->record,
+                                    .partition = from->fetched->index,
+                                    .offset = next->offset,
+                                    .timestamp_ms =
+                                        prefetch_times(&from->queue)[0]};
     struct processor_result result;
 
+    worker_choose_source(worker, from->source);
     /* A record with a withheld value looks like a tombstone. If it were passed
      * on, it would delete its key in a compacted target. */
-    if (worker_is_withheld(worker, record->record)) {
+    if (worker_is_withheld(worker, input.record)) {
         result = (struct processor_result){
             .outcome = PROCESSOR_FAILED,
             .reason = STR_LIT(
@@ -309,8 +333,7 @@ enum err worker_script_record(struct worker *worker,
  * once. */
 enum err worker_script_due(struct worker *worker)
 {
-    struct processor_result result =
-        processor_on_due(worker->processor, input_now_ms());
+    struct processor_result result;
     struct record record = {0};
     struct processor_input input = {
         .record = &record, .partition = -1, .offset = -1};
@@ -318,6 +341,8 @@ enum err worker_script_due(struct worker *worker)
     struct store_entry entry;
     enum err err;
 
+    worker_choose_source(worker, 0);
+    result = processor_on_due(worker->processor, input_now_ms());
     if (result.outcome == PROCESSOR_DONE) {
         return worker_apply(worker, &input, &result);
     }

@@ -56,15 +56,17 @@ enum err worker_heartbeat(struct worker *worker)
     return member_must_join(err) ? worker_join(worker) : err;
 }
 
-static enum err worker_read_committed(struct worker *worker)
+static enum err worker_read_committed(struct worker_source *source)
 {
-    int32_t count = worker->source.partition_count;
+    struct worker *worker = source->worker;
+    int32_t count = source->receiver->partition_count;
     struct member_offset *offsets =
         arena_array(&worker->arena, (size_t)count, sizeof(*offsets));
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
     enum err err;
 
     for (int32_t i = 0; i < count; i++) {
+        offsets[i].topic = source->receiver->topic;
         offsets[i].partition = i;
     }
     while ((err = member_committed(worker->member, offsets, count,
@@ -76,22 +78,25 @@ static enum err worker_read_committed(struct worker *worker)
         client_sleep(worker->client, WORKER_RETRY_MS);
     }
     for (int32_t i = 0; i < count; i++) {
-        worker->committed[i] = (struct history_offset){
+        source->committed[i] = (struct history_offset){
             .mark = {offsets[i].offset, offsets[i].leader_epoch},
             .is_by_worker = attachment_matches(STR_LIT(PIPELINE_CHECKPOINT "*"),
                                                offsets[i].metadata)};
     }
-    worker->history.in_group =
-        checkpoint_read(offsets[0].metadata, &worker->arena);
+    if (source == worker->sources) {
+        worker->history.in_group =
+            checkpoint_read(offsets[0].metadata, &worker->arena);
+    }
     return ERR_NONE;
 }
 
 /* start = "end" holds only for the first start: a partition that is added later
  * is read from its first record. */
-static enum err worker_seek_unread(struct worker *worker)
+static enum err worker_seek_unread(struct worker_source *source)
 {
-    struct checkpoint_mark *marks = worker->positions.marks;
-    int32_t count = worker->positions.count;
+    struct worker *worker = source->worker;
+    struct checkpoint_mark *marks = source->positions.marks;
+    int32_t count = source->positions.count;
     struct metadata_response_topic *topic;
     int64_t *starts =
         arena_array(&worker->arena, (size_t)count, sizeof(*starts));
@@ -104,7 +109,7 @@ static enum err worker_seek_unread(struct worker *worker)
     if (missing == 0) {
         return ERR_NONE;
     }
-    err = client_topic(worker->client, worker->source.topic, false,
+    err = client_topic(worker->client, source->receiver->topic, false,
                        &worker->arena, &topic, &worker->why);
     if (!err) {
         bool at_end =
@@ -124,56 +129,82 @@ static enum err worker_seek_unread(struct worker *worker)
     return err;
 }
 
-void worker_source_note_cut(struct worker *worker,
-                            struct receiver_partition *part)
+static void worker_note_cut(struct receiver_partition *part, struct str topic)
 {
     struct why text;
 
-    if (part->index == worker->suspect.partition &&
-        (part->is_cut || part->lost > 0)) {
-        worker->suspect = WORKER_NOWHERE;
-    }
-    if (part->lost == 0) {
-        return;
-    }
     (void)why_set(&text, ERR_NONE,
                   "partition \"%.*s-%" PRId32 "\" has lost offsets %" PRId64
                   " to %" PRId64 ", which the pipeline had passed. Their "
                   "effects stay, and it reads the records that replace them",
-                  STR_ARG(worker->source.topic), part->index, part->cut_offset,
+                  STR_ARG(topic), part->index, part->cut_offset,
                   part->cut_offset + part->lost - 1);
     worker_report_log(NULL, TRACE_WARN, str_of(text.text));
     part->lost = 0;
 }
 
+static void worker_note_missed(struct receiver_partition *part,
+                               struct str topic)
+{
+    struct why text;
+
+    (void)why_set(&text, ERR_NONE,
+                  "%" PRId64 " offsets of \"%.*s-%" PRId32
+                  "\" were deleted before they were read; if retention did "
+                  "that, raise the topic's retention.ms or retention.bytes",
+                  part->missed, STR_ARG(topic), part->index);
+    worker_report_log(NULL, TRACE_WARN, str_of(text.text));
+    part->missed = 0;
+}
+
+void worker_source_note_losses(struct worker *worker,
+                               const struct worker_input *input)
+{
+    struct receiver_partition *part = input->fetched;
+    struct str topic = worker->source_names[input->source];
+
+    if (worker_has_suspect(worker, input) && (part->is_cut || part->lost > 0)) {
+        worker->suspect = WORKER_NOWHERE;
+    }
+    if (part->lost > 0) {
+        worker_note_cut(part, topic);
+    }
+    if (part->missed > 0) {
+        worker->report.counters[WORKER_MISSED] += part->missed;
+        worker_note_missed(part, topic);
+    }
+}
+
 /* Whether the mark is beyond the end that `promote --force` gave the copy.
  * Unlike after another cut, the missing records can never return. */
-static bool worker_is_beyond_copy(const struct worker *worker, int32_t i,
+static bool worker_is_beyond_copy(const struct worker_source *source, int32_t i,
                                   struct checkpoint_mark end)
 {
-    struct checkpoint_mark mark = worker->positions.marks[i];
+    struct checkpoint_mark mark = source->positions.marks[i];
 
-    return worker->history.stored == NULL && i < worker->cut_epochs_count &&
-           mark.epoch == worker->cut_epochs[i] && mark.offset > end.offset;
+    return source->worker->history.stored == NULL &&
+           i < source->cut_epochs_count &&
+           mark.epoch == source->cut_epochs[i] && mark.offset > end.offset;
 }
 
 /* An offset without an epoch gets the present one, so that a later cut shows.
  * An earlier cut shows only while the log is too short. */
-static enum err worker_seek_marks(struct worker *worker)
+static enum err worker_seek_marks(struct worker_source *source)
 {
+    struct worker *worker = source->worker;
     struct checkpoint_mark *ends;
     enum err err =
-        worker_find_epoch_ends(worker, worker->source.topic, &worker->positions,
-                               &worker->arena, &ends);
+        worker_find_epoch_ends(worker, source->receiver->topic,
+                               &source->positions, &worker->arena, &ends);
 
-    for (int32_t i = 0; !err && i < worker->positions.count; i++) {
-        struct receiver_partition *part = &worker->source.partitions[i];
-        struct checkpoint_mark mark = worker->positions.marks[i];
+    for (int32_t i = 0; !err && i < source->positions.count; i++) {
+        struct receiver_partition *part = &source->receiver->partitions[i];
+        struct checkpoint_mark mark = source->positions.marks[i];
 
         part->position = mark.offset;
         part->epoch = mark.epoch;
         if (ends[i].offset >= 0 &&
-            (mark.epoch < 0 || worker_is_beyond_copy(worker, i, ends[i]))) {
+            (mark.epoch < 0 || worker_is_beyond_copy(source, i, ends[i]))) {
             part->position = MIN(mark.offset, ends[i].offset);
             part->epoch = ends[i].epoch;
             part->cut_offset = part->position;
@@ -181,83 +212,117 @@ static enum err worker_seek_marks(struct worker *worker)
         }
         /* A first commit must not withdraw earlier rows of `losses`. */
         part->gap_end =
-            worker->committed[i].mark.offset < 0 ? part->position : 0;
-        worker->clock[i].newest_ms = CLOCK_HELD;
+            source->committed[i].mark.offset < 0 ? part->position : 0;
     }
     return err;
 }
 
 /* After `promote --force`, a copied checkpoint may be ahead of the copied
  * source. This epoch reveals where the copy has ended. */
-static void worker_date_copied_marks(struct worker *worker)
+static void worker_date_copied_marks(struct worker_source *source)
 {
     for (int32_t i = 0;
-         worker->history.stored == NULL &&
-         i < MIN(worker->cut_epochs_count, worker->positions.count);
+         source->worker->history.stored == NULL &&
+         i < MIN(source->cut_epochs_count, source->positions.count);
          i++) {
-        struct checkpoint_mark *mark = &worker->positions.marks[i];
-        const struct history_offset *committed = &worker->committed[i];
+        struct checkpoint_mark *mark = &source->positions.marks[i];
+        const struct history_offset *committed = &source->committed[i];
 
         if (mark->offset >= 0 && mark->epoch < 0 &&
             (committed->is_by_worker || committed->mark.offset < 0)) {
-            mark->epoch = worker->cut_epochs[i];
+            mark->epoch = source->cut_epochs[i];
         }
     }
 }
 
-enum err worker_source_seek(struct worker *worker)
+/* A mirror copies a view's offsets, but does not note the view's origin. */
+static void worker_find_view_origin(struct worker_source *source)
 {
-    struct history *history = &worker->history;
+    const struct worker *worker = source->worker;
+    const struct checkpoint *copied = worker->history.in_group;
+
+    if (copied != NULL && uuid_is_zero(source->positions.origin) &&
+        copied->sources_count == worker->sources_count &&
+        source->committed[0].is_by_worker &&
+        (source == worker->sources || worker->history.stored == NULL)) {
+        source->positions.origin = copied->sources[source - worker->sources].id;
+    }
+}
+
+static enum err worker_seek(struct worker_source *source)
+{
+    struct worker *worker = source->worker;
     enum err err;
 
-    if (!worker->has_checkpoints) {
-        *history = (struct history){0};
-    }
-    /* A mirror copies a view's offsets, but does not note the view's origin. */
-    if (history->in_group != NULL && uuid_is_zero(worker->positions.origin)) {
-        worker->positions.origin = history->in_group->sources[0].id;
-    }
-    if (!history_find_positions(history, worker->committed,
-                                &worker->positions)) {
+    worker_find_view_origin(source);
+    if (!history_find_positions(&worker->history, source->committed,
+                                &source->positions)) {
         worker->mismatch = MISMATCH_OFFSETS;
         return why_set(&worker->why, ERR_INVALID,
                        "offsets of its group \"%s\" were deleted, so it would "
                        "repeat or skip records",
                        worker->context.client_id.ptr);
     }
-    if (worker->committed[0].mark.offset < 0 &&
-        worker->positions.marks[0].offset >= 0) {
+    if (source->committed[0].mark.offset < 0 &&
+        source->positions.marks[0].offset >= 0) {
         worker_report_log(
             NULL, TRACE_WARN,
             STR_LIT("offsets of its group were deleted, so it continues at the "
                     "checkpoint in its state"));
     }
-    worker_date_copied_marks(worker);
-    err = worker_seek_unread(worker);
-    return err ? err : worker_seek_marks(worker);
+    worker_date_copied_marks(source);
+    err = worker_seek_unread(source);
+    return err ? err : worker_seek_marks(source);
+}
+
+enum err worker_source_seek(struct worker *worker)
+{
+    enum err err = ERR_NONE;
+
+    if (!worker->has_checkpoints) {
+        worker->history = (struct history){0};
+    }
+    for (int32_t i = 0; !err && i < worker->sources_count; i++) {
+        err = worker_seek(&worker->sources[i]);
+    }
+    return err;
+}
+
+static enum err worker_open_partitions(struct worker_source *source)
+{
+    struct arena *arena = &source->worker->arena;
+    enum err err = worker_open_receiver(source->worker, source->receiver);
+    size_t count = (size_t)source->receiver->partition_count;
+
+    source->receiver->checks_epochs = true;
+    source->positions.count = (int32_t)count;
+    source->positions.marks =
+        arena_array(arena, count, sizeof(*source->positions.marks));
+    source->committed = arena_array(arena, count, sizeof(*source->committed));
+    return err;
 }
 
 /* Joins the group before it reads the offsets. A group with a member cannot be
  * reset, so no reset can make these offsets stale. */
 enum err worker_source_open(struct worker *worker)
 {
-    enum err err = worker_open_receiver(worker, &worker->source);
-    size_t count = (size_t)worker->source.partition_count;
+    enum err err = ERR_NONE;
 
+    for (int32_t i = 0; !err && i < worker->sources_count; i++) {
+        err = worker_open_partitions(&worker->sources[i]);
+    }
     if (err) {
         return err;
     }
-    worker->source.checks_epochs = true;
-    worker->positions.count = (int32_t)count;
-    worker->positions.marks =
-        arena_array(&worker->arena, count, sizeof(*worker->positions.marks));
-    worker->committed =
-        arena_array(&worker->arena, count, sizeof(*worker->committed));
-    worker->clock = arena_array(&worker->arena, count, sizeof(*worker->clock));
+    worker_merge_open(worker);
     worker->member = member_open(worker->client, worker->context.client_id,
-                                 worker->source.topic);
-    member_make_sole(worker->member,
+                                 worker->source_names[0]);
+    member_make_sole(worker->member, worker->source_names,
+                     worker->sources_count,
                      (int32_t)jsontree_number(worker->input, "session_ms"));
     err = worker_join(worker);
-    return err ? err : worker_read_committed(worker);
+    for (int32_t i = 0; !err && i < worker->sources_count; i++) {
+        err = worker_read_committed(&worker->sources[i]);
+    }
+    return err;
 }

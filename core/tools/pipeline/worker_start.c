@@ -32,6 +32,18 @@ static void worker_add_lookup(struct worker *worker, struct str topic)
     table->rows = lookup_table_new(schema_lookup_decoder(&table->schemas));
 }
 
+static void worker_add_source(struct worker *worker, struct str topic)
+{
+    int32_t place = worker->sources_count++;
+    struct receiver *receiver = &worker->receivers[place];
+
+    worker->source_names[place] = receiver->topic = topic;
+    worker->sources[place] =
+        (struct worker_source){.worker = worker,
+                               .receiver = receiver,
+                               .schemas = worker_schemas_of(receiver)};
+}
+
 static void worker_name_topics(struct worker *worker)
 {
     const struct jsontree *input = worker->input;
@@ -39,8 +51,10 @@ static void worker_name_topics(struct worker *worker)
     const struct jsontree *limit =
         jsontree_member(input, "batch_limits")->first;
 
-    worker->source.topic = worker->context.topic;
-    worker->schemas = worker_schemas_of(&worker->source);
+    for (const struct jsontree *at = jsontree_member(input, "sources")->first;
+         at != NULL; at = at->next) {
+        worker_add_source(worker, at->text);
+    }
     for (const struct jsontree *at = jsontree_member(input, "lookups")->first;
          at != NULL; at = at->next) {
         worker_add_lookup(worker, at->text);
@@ -80,13 +94,11 @@ static void worker_read_input(struct worker *worker)
     worker->input = input;
     worker->name = name;
     worker->context = (struct plugin_context){
-        .topic = jsontree_member(input, "from")->text,
-        .client_id = id,
-        .decoder = schema_lookup_decoder(&worker->schemas),
-        .principal = arena_printf(arena, "User:%s", id.ptr)};
+        .client_id = id, .principal = arena_printf(arena, "User:%s", id.ptr)};
     worker->memory_bytes = (size_t)jsontree_number(input, "memory_bytes");
     worker->has_state = jsontree_member(input, "has_state")->whole != 0;
     worker->suspect = (struct worker_place){
+        (int32_t)jsontree_number(input, "failed_source"),
         (int32_t)jsontree_number(input, "failed_partition"),
         jsontree_number(input, "failed_offset")};
     worker_name_topics(worker);
@@ -105,7 +117,6 @@ static enum err worker_fence(struct worker *worker)
     worker->transactor =
         (struct transactor){.client = worker->client,
                             .id = worker->context.client_id,
-                            .topic = worker->source.topic,
                             .timeout_ms = (int32_t)jsontree_number(
                                 worker->input, "transaction_ms")};
     return transactor_init(&worker->transactor, &worker->why);
@@ -175,8 +186,11 @@ void worker_close(struct worker *worker)
     }
     store_free(worker->state.store);
     mem_free(worker->state.checkpoint);
-    schema_lookup_fini(&worker->schemas);
-    receiver_fini(&worker->source);
+    worker_merge_close(worker);
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        schema_lookup_fini(&worker->sources[i].schemas);
+        receiver_fini(&worker->receivers[i]);
+    }
     client_close(worker->client);
     arena_reset(&worker->arena);
 }

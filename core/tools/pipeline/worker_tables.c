@@ -19,6 +19,14 @@ static bool worker_table_has_room(const struct worker_table *table)
            table->worker->memory_bytes + WORKER_HISTORY_BYTES;
 }
 
+size_t worker_state_room_bytes(const struct worker *worker)
+{
+    size_t lookups_bytes =
+        worker_tables_bytes(worker) - store_bytes(worker->state.store);
+
+    return worker->memory_bytes - MIN(worker->memory_bytes, lookups_bytes);
+}
+
 static bool worker_take_state(void *arg, const struct receiver_record *record)
 {
     struct store_entry entry = state_record_read(record->record);
@@ -155,6 +163,10 @@ enum err worker_restore_state(struct worker *worker)
     worker->history.has_empty_key = worker->state.checkpoint != NULL;
     worker->history.in_state =
         checkpoint_read(str_of(worker->state.checkpoint), &worker->arena);
+    if (worker->history.in_state != NULL) {
+        store_advance(worker->state.store,
+                      worker->history.in_state->state.time_ms);
+    }
     return err;
 }
 

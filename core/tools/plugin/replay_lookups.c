@@ -43,7 +43,7 @@ static void lookups_list_declared(const struct kit_chain *chain,
     for (size_t i = 0; settings != NULL && i < settings->pipeline_count; i++) {
         const struct settings_pipeline *at = &settings->pipelines[i];
 
-        if (at->absent || !str_eq(at->pipeline->from, chain->topic) ||
+        if (at->absent || !pipeline_has_source(at->pipeline, chain->topic) ||
             !str_eq(at->pipeline->processor.plugin, chain->kits[0].name)) {
             continue;
         }

@@ -1,0 +1,85 @@
+/* prefetch_core.c - see prefetch_core.h. */
+#include "tools/pipeline/prefetch_core.h"
+
+#include "base/mem.h"
+
+enum {
+    PREFETCH_CAPACITY_MIN = 16,
+    PREFETCH_OVERHEAD_BYTES = 48, /* malloc's share, and the two arrays */
+};
+
+static size_t prefetch_size_of(const struct record *record)
+{
+    return sizeof(struct prefetched) + record->key.len + record->value.len +
+           record->headers.len;
+}
+
+/* Moves the records to arrays that they fill by half. */
+static void prefetch_resize(struct prefetch *queue)
+{
+    size_t capacity = MAX(2 * queue->count, (size_t)PREFETCH_CAPACITY_MIN);
+    struct prefetched **records =
+        (struct prefetched **)mem_alloc(capacity * sizeof(*records));
+    int64_t *times = mem_alloc(capacity * sizeof(*times));
+
+    for (size_t i = 0; i < queue->count; i++) {
+        records[i] = queue->records[queue->first + i];
+        times[i] = queue->times[queue->first + i];
+    }
+    mem_free((void *)queue->records);
+    mem_free(queue->times);
+    queue->records = records;
+    queue->times = times;
+    queue->first = 0;
+    queue->capacity = capacity;
+}
+
+/* Copies the text to *room, and moves that behind it. Null stays null. */
+static struct str prefetch_copy(struct str text, char **room)
+{
+    if (str_is_null(text)) {
+        return text;
+    }
+    memcpy(*room, text.ptr, text.len);
+    *room += text.len;
+    return str_sub(*room - text.len, text.len);
+}
+
+void prefetch_push(struct prefetch *queue, const struct prefetched *record,
+                   int64_t timestamp_ms)
+{
+    size_t bytes = prefetch_size_of(&record->record);
+    struct prefetched *copy = mem_alloc(bytes);
+    char *room = (char *)(copy + 1);
+
+    *copy = *record;
+    copy->record.key = prefetch_copy(record->record.key, &room);
+    copy->record.value = prefetch_copy(record->record.value, &room);
+    copy->record.headers = prefetch_copy(record->record.headers, &room);
+    if (queue->first + queue->count == queue->capacity) {
+        prefetch_resize(queue);
+    }
+    queue->records[queue->first + queue->count] = copy;
+    queue->times[queue->first + queue->count] = timestamp_ms;
+    queue->count++;
+    queue->bytes += bytes + PREFETCH_OVERHEAD_BYTES;
+}
+
+void prefetch_pop(struct prefetch *queue)
+{
+    struct prefetched *first = queue->records[queue->first++];
+
+    queue->count--;
+    queue->bytes -= prefetch_size_of(&first->record) + PREFETCH_OVERHEAD_BYTES;
+    mem_free(first);
+}
+
+void prefetch_fini(struct prefetch *queue)
+{
+    while (queue->count > 0) {
+        prefetch_pop(queue);
+    }
+    mem_free((void *)queue->records);
+    mem_free(queue->times);
+    *queue = (struct prefetch){0};
+}

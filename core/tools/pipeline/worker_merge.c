@@ -1,0 +1,252 @@
+/* worker_merge.c - merges the partitions of all sources by their timestamps,
+ * and moves the clock.
+ *
+ * The next record is the oldest of all partitions, so a backlog needs no more
+ * state than it did live. The merge waits for a partition whose next records
+ * can be fetched. It passes a partition that waits for a transaction or for
+ * more old records, until the state is large. That partition still holds the
+ * clock, so no result depends on the order. */
+#include "tools/pipeline/worker_private.h"
+
+#include "tools/cli/input.h"
+
+#include <time.h>
+
+enum {
+    /* The partitions share this, within the next two limits for each. */
+    MERGE_SHARED_BYTES = 16 << 20,
+    MERGE_SHARE_BYTES_MIN = 16 << 10,
+    MERGE_SHARE_BYTES_MAX = 1 << 20,
+    MERGE_BATCHES_BYTES = 32 << 20, /* beyond it, batches are taken in parts */
+    MERGE_BYTES_MAX = 64 << 20,     /* beyond it, no partition is awaited */
+    MERGE_GROUPING_STATE_BYTES = 1 << 20, /* see clock_is_grouping() */
+};
+
+/* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
+ * while a machine sleeps, so waking up is not a jump. */
+static int64_t merge_read_wall_ms(struct merge *merge)
+{
+    int64_t wall_ms = input_now_ms();
+    struct timespec up;
+    int64_t up_ms;
+
+    (void)clock_gettime(CLOCK_BOOTTIME, &up);
+    up_ms = up.tv_sec * INT64_C(1000) + up.tv_nsec / 1000000;
+    if (merge->wall.trusted_ms == 0) {
+        wall_core_init(&merge->wall, 0, wall_ms, up_ms);
+    }
+    merge->wall_ms = wall_core_look(&merge->wall, wall_ms, up_ms);
+    return merge->wall_ms;
+}
+
+/* Whether its share of the memory is used. A second record can show that the
+ * first has a stray timestamp. */
+static bool merge_is_full(const struct merge *merge,
+                          const struct worker_input *input)
+{
+    return input->queue.bytes >= merge->share_bytes && input->queue.count > 1;
+}
+
+/* receiver_cb. A batch that is taken in parts is fetched and unpacked again. */
+static bool merge_take(void *arg, const struct receiver_record *record)
+{
+    struct worker_source *source = arg;
+    struct merge *merge = &source->worker->merge;
+    struct worker_input *input = &source->inputs[record->partition];
+
+    merge->bytes -= input->queue.bytes;
+    prefetch_push(&input->queue,
+                  &(struct prefetched){*record->record, record->offset,
+                                       input->fetched->epoch},
+                  record->timestamp_ms);
+    merge->bytes += input->queue.bytes;
+    if (merge_is_full(merge, input) &&
+        (record->offset == batch_last_offset(record->batch) ||
+         merge->bytes >= MERGE_BATCHES_BYTES)) {
+        input->fetched->end = input->fetched->position;
+    }
+    return merge->bytes < MERGE_BYTES_MAX;
+}
+
+/* Of equal times, the earlier source comes first. */
+static bool merge_is_earlier(struct heap_node *a, struct heap_node *b)
+{
+    return a < b;
+}
+
+void worker_merge_open(struct worker *worker)
+{
+    struct merge *merge = &worker->merge;
+    struct worker_input *input;
+
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        merge->count += worker->receivers[i].partition_count;
+    }
+    merge->inputs = input =
+        arena_array(&worker->arena, (size_t)merge->count, sizeof(*input));
+    merge->clocks = arena_array(&worker->arena, (size_t)merge->count,
+                                sizeof(*merge->clocks));
+    merge->order.breaks_tie = merge_is_earlier;
+    merge->share_bytes = (size_t)MIN(
+        MAX(MERGE_SHARED_BYTES / merge->count, MERGE_SHARE_BYTES_MIN),
+        MERGE_SHARE_BYTES_MAX);
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        struct receiver *receiver = &worker->receivers[i];
+
+        receiver->take = merge_take;
+        receiver->arg = &worker->sources[i];
+        receiver->partition_bytes = (int32_t)merge->share_bytes;
+        worker->sources[i].inputs = input;
+        for (int32_t p = 0; p < receiver->partition_count; p++, input++) {
+            input->source = i;
+            input->fetched = &receiver->partitions[p];
+            input->clock = &merge->clocks[input - merge->inputs];
+            input->clock->newest_ms = CLOCK_HELD;
+        }
+    }
+}
+
+void worker_merge_close(struct worker *worker)
+{
+    heap_fini(&worker->merge.order);
+    for (int32_t i = 0; i < worker->merge.count; i++) {
+        prefetch_fini(&worker->merge.inputs[i].queue);
+    }
+}
+
+/* Whether a fetch must come before its next record is known and judged. */
+static bool merge_must_fetch(const struct merge *merge,
+                             const struct worker_input *input)
+{
+    const struct receiver_partition *part = input->fetched;
+
+    return (part->asked_ms == 0 || part->position < part->stable_end) &&
+           input->queue.count <= CLOCK_LOOKAHEAD &&
+           !merge_is_full(merge, input) && merge->bytes < MERGE_BYTES_MAX;
+}
+
+/* Gives the partition its place in the merge. While it must fetch, that is the
+ * earliest place that its next record can get. */
+static void merge_place(struct merge *merge, struct worker_input *input)
+{
+    struct clock_partition *clock = input->clock;
+
+    input->must_fetch = merge_must_fetch(merge, input);
+    clock->has_next = input->queue.count > 0;
+    if (input->must_fetch) {
+        clock->next_ms = clock->newest_ms;
+    } else if (clock->has_next) {
+        clock_judge_next(clock, prefetch_times(&input->queue),
+                         input->queue.count, merge->wall_ms);
+    } else {
+        heap_remove(&merge->order, &input->place);
+        return;
+    }
+    heap_put(&merge->order, &input->place, clock->next_ms);
+}
+
+void worker_merge_note_fetch(struct worker *worker)
+{
+    struct merge *merge = &worker->merge;
+    int64_t wall_ms = merge_read_wall_ms(merge);
+    int64_t now_ms = client_now_ms();
+
+    for (struct worker_input *at = merge->inputs;
+         at < merge->inputs + merge->count; at++) {
+        const struct receiver_partition *part = at->fetched;
+
+        at->clock->is_at_end =
+            part->asked_ms != 0 && part->position >= part->high_watermark;
+        at->clock->end = part->high_watermark;
+        at->clock->asked_ms = wall_ms - (now_ms - part->asked_ms);
+        merge_place(merge, at);
+    }
+}
+
+int64_t worker_next_due_ms(const struct worker *worker)
+{
+    struct store_entry entry;
+
+    return store_first_due(worker->state.store, &entry) ? entry.due_ms
+                                                        : STORE_NEVER;
+}
+
+/* Whether timers must free room before a backlog may add more state. */
+static bool merge_is_tight(const struct worker *worker)
+{
+    const struct merge *merge = &worker->merge;
+    size_t bytes_max = worker_state_room_bytes(worker) / 2;
+
+    if (clock_is_grouping(merge->clocks, merge->wall_ms)) {
+        bytes_max = MIN(bytes_max, (size_t)MERGE_GROUPING_STATE_BYTES);
+    }
+    return worker_next_due_ms(worker) != STORE_NEVER &&
+           store_bytes(worker->state.store) > bytes_max;
+}
+
+int64_t worker_merge_advance(struct worker *worker)
+{
+    struct merge *merge = &worker->merge;
+
+    return clock_advance(merge->clocks, merge->count,
+                         merge_read_wall_ms(merge));
+}
+
+void worker_merge_begin_round(struct worker *worker)
+{
+    struct merge *merge = &worker->merge;
+
+    merge->stall_ms = merge_is_tight(worker)
+                          ? clock_find_stall(merge->clocks, merge->count)
+                          : INT64_MAX;
+}
+
+struct worker_input *worker_merge_next(const struct worker *worker)
+{
+    const struct merge *merge = &worker->merge;
+    struct heap_node *first = heap_first(&merge->order);
+    struct worker_input *input =
+        first == NULL ? NULL : container_of(first, struct worker_input, place);
+
+    return input == NULL || input->must_fetch ||
+                   (first->key > merge->stall_ms &&
+                    clock_is_behind(input->clock, merge->wall_ms))
+               ? NULL
+               : input;
+}
+
+void worker_merge_pass(struct worker *worker, struct worker_input *input)
+{
+    struct merge *merge = &worker->merge;
+
+    merge->bytes -= input->queue.bytes;
+    prefetch_pop(&input->queue);
+    merge->bytes += input->queue.bytes;
+    merge_place(merge, input);
+}
+
+int worker_merge_prepare_fetch(struct worker *worker)
+{
+    struct merge *merge = &worker->merge;
+
+    for (struct worker_input *at = merge->inputs;
+         at < merge->inputs + merge->count; at++) {
+        bool waits =
+            merge_is_full(merge, at) || merge->bytes >= MERGE_BYTES_MAX;
+
+        at->fetched->end = waits ? at->fetched->position : RECEIVER_NO_END;
+    }
+    /* A leader has one fetch at a time, and may soon be asked for more. */
+    return merge->bytes > 0 ? CLOCK_WAIT_MS_MIN
+                            : clock_wait_ms(worker_next_due_ms(worker),
+                                            merge_read_wall_ms(merge));
+}
+
+struct checkpoint_mark worker_position_of(const struct worker_input *input)
+{
+    const struct prefetched *next = prefetch_first(&input->queue);
+
+    return next != NULL ? (struct checkpoint_mark){next->offset, next->epoch}
+                        : (struct checkpoint_mark){input->fetched->position,
+                                                   input->fetched->epoch};
+}

@@ -1,0 +1,115 @@
+-- window: a pipeline counts and sums the records of each key in fixed windows.
+--
+--   pipelines.visits = { from = "clicks", to = "visits",
+--     processor = { "window", size = "1m", by = "page", sum = "ms" } }
+--
+-- It emits once for each window and key, `grace` after the window's end:
+-- {"start":0,"end":60000,"count":2,"sum":35}. A later record is a dead letter.
+local grouping = require "lib.grouping"
+
+-- An entry's key is "START END" and, unless the key is null, ":" and the key.
+-- Its value has the count, the sum of integers, the sum of floats, and the
+-- rounding error of that sum.
+local TOTALS = "<jjdd"
+local size, grace, by, sum
+
+-- Adds a float, and keeps the lost digits (Neumaier). So the order of the
+-- records, which differs between runs, does not show in the result.
+---@param total number
+---@param lost number
+---@param value number
+---@return number total
+---@return number lost
+local function add_float(total, lost, value)
+  local next_total = total + value
+  if math.abs(total) >= math.abs(value) then
+    return next_total, lost + (total - next_total + value)
+  end
+  return next_total, lost + (value - next_total + total)
+end
+
+---@param packed string?
+---@param value number
+---@return string
+local function add(packed, value)
+  local count, whole, total, lost = 0, 0, 0.0, 0.0
+  if packed then count, whole, total, lost = string.unpack(TOTALS, packed) end
+  if math.type(value) == "integer" and (whole + value >= whole) == (value >= 0) then
+    whole = whole + value
+  else
+    total, lost = add_float(total, lost, value + 0.0)
+  end
+  return string.pack(TOTALS, count + 1, whole, total, lost)
+end
+
+-- A missing or null field adds nothing. Decimals are strings.
+---@param record tidemark.Record
+---@return number? value
+---@return string? reason
+local function read_number(record)
+  local value, reason = record:json(sum)
+  if value == nil or value == tm.NULL then return not reason and 0 or nil, reason end
+  if type(value) == "string" then value = tonumber(value) end
+  if type(value) == "number" and value - value == 0 then return value end
+  return nil, ('"%s" is not a number'):format(sum)
+end
+
+---@param whole integer
+---@param total number
+---@param lost number
+---@return string
+local function sum_text(whole, total, lost)
+  if total == 0 and lost == 0 then return ("%d"):format(whole) end
+  total, lost = add_float(total, lost, whole + 0.0)
+  total = total + lost
+  return total - total == 0 and ("%.15g"):format(total) or "null"
+end
+
+---@type tidemark.Processor
+return {
+  api = 2,
+  kind = "processor",
+  name = "window",
+  version = "1.0.0",
+  doc = "Counts and sums the records of each key in fixed windows of time",
+  needs = { "state", "time" },
+  options = {
+    size = { type = "duration", default = "1m", min = "1ms",
+      doc = "The length of a window" },
+    grace = { type = "duration", default = "30s",
+      doc = "How long after its timestamp a record may arrive" },
+    by = { type = "string",
+      doc = "The path of the field to group by; without it, the record's key" },
+    sum = { type = "string", doc = "The path of a number to add up" },
+  },
+  init = function(options)
+    size, grace, by, sum = options.size, options.grace, options.by, options.sum
+  end,
+  on_record = function(record)
+    local timestamp = grouping.time_of(record)
+    local start = timestamp // size * size
+    local due = start + size + grace
+    if due < start then return grouping.too_far_ahead() end
+    if tm.state.is_late(due) then return grouping.late(timestamp) end
+    local key, reason = grouping.key_of(record, by)
+    local value = 0 ---@type number?
+    if sum and not reason then value, reason = read_number(record) end
+    if reason or not value then return tm.dead_letter(reason) end
+    local name = start .. " " .. start + size .. (key and ":" .. key or "")
+    tm.state.set(name, add(tm.state.get(name), value), due)
+  end,
+  on_due = function(name, packed)
+    local start, finish, colon, key = name:match("^(%d+) (%d+)(:?)(.*)$")
+    -- An earlier processor of this pipeline may have left other entries.
+    if not start or type(packed) ~= "string" or #packed ~= TOTALS:packsize() then
+      return
+    end
+    local count, whole, total, lost = string.unpack(TOTALS, packed)
+    tm.emit {
+      key = colon == ":" and key or tm.NULL,
+      value = ('{"start":%s,"end":%s,"count":%d%s}'):format(start, finish, count,
+        sum and ',"sum":' .. sum_text(whole, total, lost) or ""),
+      timestamp = tonumber(finish) - 1,
+    }
+  end,
+}
