@@ -150,14 +150,13 @@ local function forget(name, id)
   end
 end
 
----@param by string|string[]|nil
----@return string[]?
+---@param by string[]?
+---@return string[]? # a path for each source
 local function check_paths(by)
-  if type(by) ~= "table" then return by and { by, by } end
-  if #by ~= 2 or type(by[1]) ~= "string" or type(by[2]) ~= "string" then
+  if by and #by ~= 1 and #by ~= 2 then
     error('by is one path, or one for each source: { "id", "order_id" }', 0)
   end
-  return by
+  return by and { by[1], by[#by] }
 end
 
 ---@param sources string[]
@@ -189,7 +188,7 @@ return {
       doc = "The largest difference between the timestamps of a pair" },
     grace = { type = "duration", default = "30s",
       doc = "How long after its timestamp a record may arrive" },
-    by = { type = "json",
+    by = { type = "strings",
       doc = "The path of the field to join by, or one for each source; \z
         without it, the record's key" },
     unmatched = { type = "topic",

@@ -17,6 +17,7 @@ import console
 import group_join
 import growth
 import machine
+import joins
 import lag_history
 import mirror
 import nearest
@@ -73,6 +74,7 @@ CASES = {
     "view_source": views.run_source,
     "view_beside": views.run_beside,
     "pipelines": pipelines.run,
+    "joins": joins.run,
     "queues": queues.run,
     "mirror": mirror.run,
     "schemas": schemas.run,

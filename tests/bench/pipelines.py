@@ -51,14 +51,14 @@ pipelines = { job = { from = "source", to = "target", processor = "job" } }"""
 class Broker(validators.Broker):
     """A broker with one pipeline."""
 
-    def __init__(self, script: str) -> None:
+    def __init__(self, script: str, config: str) -> None:
         super().__init__()
-        self.script = script
+        self.job_script, self.job_config = script, config
 
     def command(self) -> list[str]:
         command, folder = super().command(), pathlib.Path(self.dir)
-        (folder / "plugins/job.lua").write_text(SCRIPTS[self.script])
-        (folder / "config.lua").write_text(CONFIG)
+        (folder / "plugins/job.lua").write_text(SCRIPTS[self.job_script])
+        (folder / "config.lua").write_text(self.job_config)
         return command
 
     def worker(self) -> int:
@@ -81,8 +81,8 @@ class Broker(validators.Broker):
 
 
 @contextlib.contextmanager
-def running(script: str) -> Iterator[Broker]:
-    broker = Broker(script)
+def running(script: str = "rekey", config: str = CONFIG) -> Iterator[Broker]:
+    broker = Broker(script, config)
     try:
         broker.begin()
         broker.worker()
@@ -97,7 +97,7 @@ class Job:
     name: str
     boot: str
     pids: list[int]
-    names: tuple[str, str, str]  # of the source, the target and the group
+    names: tuple[str, ...]  # of the sources, the target and the group
 
     def pin(self) -> None:
         for pid, core in zip(self.pids, (brokers.BROKER_CPU,
@@ -108,6 +108,12 @@ class Job:
         return client(
             self, RECORDS[figure], *apache_kafka.load_program("RekeyLoad"),
             self.boot, *self.names, figure, RECORDS[figure], prints=(figure,))
+
+    def warm_up(self) -> None:
+        warmup.set_cores(warmup.threads(self.pids), brokers.CPUS)
+        if not warmup.repeat(self.name, lambda: self.measure("rate"),
+                             2 * WARM_S):
+            progress(f"{self.name} was still warming up: raise WARM")
 
     def turns(self) -> dict[str, list[float]]:
         self.pin()
@@ -124,26 +130,32 @@ class Kafka(brokers.Kafka):
             {"log.retention.check.interval.ms": 5000})
 
 
+@contextlib.contextmanager
+def streams(kafka: Kafka, job: str, name: str,
+            names: tuple[str, ...]) -> Iterator[int]:
+    """Runs JOB.java with the settings of STREAMS[name], and gives its pid."""
+    java, _only_quick_compiler, *program = apache_kafka.load_program(job)
+    with open(TMP / "streams.log", "ab") as log:
+        process = subprocess.Popen(
+            [java, *program, kafka.boot, *names, TMP / f"streams-{job}",
+             str(STREAMS[name])], stdout=log, stderr=log)
+    try:
+        yield process.pid
+    finally:
+        process.kill()
+        process.wait()
+
+
 def measure_streams(kafka: Kafka, name: str) -> dict[str, list[float]]:
     names = tuple(f"{part}{STREAMS[name]}"
                   for part in ("source", "target", "group"))
     for topic in names[:2]:
         ask.create_topic(kafka.port, topic, RETENTION)
         ask.wait_for_leader(kafka.port, topic)
-    java, _only_quick_compiler, *program = apache_kafka.load_program("Rekey")
-    with open(TMP / "streams.log", "ab") as log:
-        streams = subprocess.Popen(
-            [java, *program, kafka.boot, *names, TMP / "streams",
-             str(STREAMS[name])], stdout=log, stderr=log)
-    try:
-        job = Job(name, kafka.boot, [kafka.pid, streams.pid], names)
-        warmup.set_cores(warmup.threads(job.pids), brokers.CPUS)
-        if not warmup.repeat(name, lambda: job.measure("rate"), 2 * WARM_S):
-            progress(f"{name} was still warming up: raise WARM")
+    with streams(kafka, "Rekey", name, names) as pid:
+        job = Job(name, kafka.boot, [kafka.pid, pid], names)
+        job.warm_up()
         return job.turns()
-    finally:
-        streams.kill()
-        streams.wait()
 
 
 def row(title: str, samples: dict[str, list[float]], missed: list[str]) -> Row:

@@ -37,6 +37,7 @@ struct option_type {
     enum option_kind kind;
     const struct option_type *key;  /* of a map */
     const struct option_type *item; /* of a map or a list */
+    bool takes_one;                 /* a text stands for the list of it alone */
 };
 
 enum { OPTION_DEPTH_MAX = 8, OPTION_SHOWN_MAX = 60, TOPIC_BYTES_MAX = 249 };
@@ -113,6 +114,14 @@ static struct option_type *option_parse_word(struct arena *arena,
     }
     if (str_eq(word, STR_LIT("map"))) {
         return option_parse_map(arena, text, depth);
+    }
+    if (str_eq(word, STR_LIT("strings"))) {
+        static const struct option_type item = {.kind = OPTION_STRING};
+
+        type = ARENA_NEW(arena, struct option_type);
+        *type = (struct option_type){
+            .kind = OPTION_LIST, .item = &item, .takes_one = true};
+        return type;
     }
     for (size_t i = 0; i < ARRAY_COUNT(option_kinds); i++) {
         if (str_eq(word, str_of(option_kinds[i].name))) {
@@ -558,6 +567,10 @@ static void option_convert_table(lua_State *lua, const struct option_type *type,
     }
     if (o->splits_lists && type->kind == OPTION_LIST && !lua_istable(lua, -1)) {
         option_split(lua);
+    } else if (type->takes_one && lua_type(lua, -1) == LUA_TSTRING) {
+        lua_newtable(lua);
+        lua_insert(lua, -2);
+        lua_rawseti(lua, -2, 1);
     }
     if (!lua_istable(lua, -1) ||
         (type->kind == OPTION_LIST && !option_is_list(lua)) ||

@@ -2,7 +2,7 @@
  * plugin/host/.
  *
  * string integer number boolean duration bytes enum pattern topic partition
- * secret table, T[] and map<K,V>. */
+ * secret table strings, T[] and map<K,V>. */
 #ifndef PLUGIN_OPTION_TYPES_H
 #define PLUGIN_OPTION_TYPES_H
 

@@ -50,7 +50,7 @@ static const struct plugin_record_field types_env[] = {
 static const struct plugin_record_field types_option[] = {
     {"type", "string",
      "string, integer, number, boolean, duration, bytes, enum, pattern, topic, "
-     "partition, secret, table, json, T[] or map<K,V>."},
+     "partition, secret, table, json, strings, T[] or map<K,V>."},
     {"default", "any", "What it is where nobody sets it."},
     {"doc", "string?", "What it is for."},
     {"required", "boolean?", "Whether it must be set."},

@@ -1,7 +1,17 @@
 /* clock_core.c - see clock_core.h. */
 #include "tools/pipeline/clock_core.h"
 
-enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000, CLOCK_NO_TIMESTAMP = -1 };
+enum {
+    CLOCK_OLD_MS = 60000,
+    CLOCK_QUIET_MS = 2000,
+    CLOCK_PATIENCE_MS = 3000,
+    CLOCK_NO_TIMESTAMP = -1
+};
+
+bool clock_is_old(int64_t time_ms, int64_t wall_ms)
+{
+    return time_ms < wall_ms - CLOCK_OLD_MS;
+}
 
 /* The timestamp of a stray record is ahead of over a quarter of those behind
  * it. Their minimum would not do: one device with a slow clock could hold it
@@ -26,7 +36,7 @@ void clock_judge_next(struct clock_partition *part, const int64_t *times,
     int64_t time_ms = MIN(MAX(times[0], CLOCK_NO_TIMESTAMP), wall_ms);
     /* No record follows that could show a stray timestamp in an import. */
     bool is_unproven = count == 1 && wall_ms < part->quiet_at_ms &&
-                       time_ms >= wall_ms - CLOCK_OLD_MS;
+                       !clock_is_old(time_ms, wall_ms);
 
     part->next_ms = time_ms > part->newest_ms && !clock_is_stray(times, count)
                         ? time_ms
@@ -62,7 +72,8 @@ static bool clock_note_arrivals(struct clock_partition *part, int64_t wall_ms)
 {
     bool has_risen =
         part->newest_ms > part->seen_ms && part->end > part->seen_end;
-    bool is_old = has_risen && part->newest_ms < wall_ms - CLOCK_OLD_MS;
+    bool is_old = has_risen && part->newest_ms != CLOCK_NO_TIMESTAMP &&
+                  clock_is_old(part->newest_ms, wall_ms);
 
     if (has_risen) {
         part->seen_ms = part->newest_ms;
@@ -97,12 +108,6 @@ int64_t clock_advance(struct clock_partition *partitions, int32_t count,
     return time_ms;
 }
 
-bool clock_is_grouping(const struct clock_partition *partitions,
-                       int64_t wall_ms)
-{
-    return wall_ms < partitions[0].grouped_until_ms;
-}
-
 int64_t clock_find_stall(const struct clock_partition *partitions,
                          int32_t count)
 {
@@ -116,9 +121,17 @@ int64_t clock_find_stall(const struct clock_partition *partitions,
     return time_ms;
 }
 
-bool clock_is_behind(const struct clock_partition *part, int64_t wall_ms)
+bool clock_is_patient(struct clock_patience *patience, int64_t stall_ms,
+                      int64_t next_ms, int64_t wall_ms)
 {
-    return !part->is_at_end || part->next_ms < wall_ms - CLOCK_OLD_MS;
+    if (patience->since_ms == 0 || stall_ms >= patience->awaited_ms ||
+        wall_ms < patience->since_ms) {
+        *patience = next_ms > stall_ms
+                        ? (struct clock_patience){next_ms, wall_ms}
+                        : (struct clock_patience){0};
+    }
+    return patience->since_ms == 0 ||
+           wall_ms - patience->since_ms < CLOCK_PATIENCE_MS;
 }
 
 /* An entry that is long overdue shows that the clock is held, for example by an

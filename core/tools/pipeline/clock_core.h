@@ -26,8 +26,10 @@ struct clock_partition {
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;
     int64_t seen_end;
-    int64_t quiet_at_ms;      /* from then on, the old records have ended */
-    int64_t grouped_until_ms; /* see clock_is_grouping() */
+    int64_t quiet_at_ms; /* from then on, the old records have ended */
+    /* When old records begin to arrive, not all partitions get some at once.
+     * So until this time, each counts as having got them. */
+    int64_t grouped_until_ms;
 };
 
 /* Judges the timestamp of the partition's next record by those that follow it.
@@ -38,17 +40,23 @@ void clock_judge_next(struct clock_partition *part, const int64_t *times,
 /* Returns the time. */
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms);
-/* Whether old records have just begun to arrive. Their partitions do not get
- * them at the same moment, so for a short time all count as a backlog. */
-bool clock_is_grouping(const struct clock_partition *partitions,
-                       int64_t wall_ms);
-/* The time up to which a backlog may be read, if no state may be added that the
- * clock could not free: that of the slowest partition that waits for a
+/* The time of the slowest partition that has no record to read, but waits for a
  * transaction or for more old records. INT64_MAX: there is none. */
 int64_t clock_find_stall(const struct clock_partition *partitions,
                          int32_t count);
-/* Whether its next record is part of a backlog. */
-bool clock_is_behind(const struct clock_partition *part, int64_t wall_ms);
+/* Whether a record with this timestamp belongs to a backlog. */
+bool clock_is_old(int64_t time_ms, int64_t wall_ms);
+
+/* A wait of the merge for a stalled partition. Zero: it does not wait. */
+struct clock_patience {
+    int64_t awaited_ms; /* the time that the partition must reach */
+    int64_t since_ms;
+};
+
+/* Whether the merge still waits. A long transaction, or a trickle of old
+ * records, must not block the other partitions. next_ms: of the next record. */
+bool clock_is_patient(struct clock_patience *patience, int64_t stall_ms,
+                      int64_t next_ms, int64_t wall_ms);
 
 enum { CLOCK_WAIT_MS_MIN = 10, CLOCK_WAIT_MS_MAX = 500 };
 

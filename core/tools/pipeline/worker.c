@@ -170,11 +170,15 @@ static enum err worker_turn(struct worker *worker)
 {
     enum err err = worker_fetch(worker);
 
-    do {
-        err = err ? err : worker_run_records(worker);
-        err = err ? err : worker_run_timers(worker);
+    /* Timers come first, because a record may need the room that they free. */
+    while (!err && !worker_is_stopping) {
+        err = worker_run_timers(worker);
         worker_merge_begin_round(worker);
-    } while (!err && !worker_is_stopping && worker_merge_next(worker) != NULL);
+        if (err || worker_merge_next(worker) == NULL) {
+            break;
+        }
+        err = worker_run_records(worker);
+    }
     if (err) {
         return err;
     }
@@ -186,8 +190,7 @@ static enum err worker_turn(struct worker *worker)
 
 int worker_main(void)
 {
-    struct worker worker = {.merge.stall_ms = INT64_MAX,
-                            .failed_at = WORKER_NOWHERE};
+    struct worker worker = {.failed_at = WORKER_NOWHERE};
     enum err err = worker_start(&worker);
 
     while (!err && !worker_is_stopping) {

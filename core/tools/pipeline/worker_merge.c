@@ -3,9 +3,9 @@
  *
  * The next record is the oldest of all partitions, so a backlog needs no more
  * state than it did live. The merge waits for a partition whose next records
- * can be fetched. It passes a partition that waits for a transaction or for
- * more old records, until the state is large. That partition still holds the
- * clock, so no result depends on the order. */
+ * can be fetched. Only a backlog waits for a partition that is stalled by a
+ * transaction or an import: for a moment, or while the state is large. Such a
+ * partition still holds the clock, so no result depends on the order. */
 #include "tools/pipeline/worker_private.h"
 
 #include "tools/cli/input.h"
@@ -19,7 +19,6 @@ enum {
     MERGE_SHARE_BYTES_MAX = 1 << 20,
     MERGE_BATCHES_BYTES = 32 << 20, /* beyond it, batches are taken in parts */
     MERGE_BYTES_MAX = 64 << 20,     /* beyond it, no partition is awaited */
-    MERGE_GROUPING_STATE_BYTES = 1 << 20, /* see clock_is_grouping() */
 };
 
 /* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
@@ -140,6 +139,7 @@ static void merge_place(struct merge *merge, struct worker_input *input)
                          input->queue.count, merge->wall_ms);
     } else {
         heap_remove(&merge->order, &input->place);
+        merge->stall_ms = MIN(merge->stall_ms, clock_find_stall(clock, 1));
         return;
     }
     heap_put(&merge->order, &input->place, clock->next_ms);
@@ -171,19 +171,6 @@ int64_t worker_next_due_ms(const struct worker *worker)
                                                         : STORE_NEVER;
 }
 
-/* Whether timers must free room before a backlog may add more state. */
-static bool merge_is_tight(const struct worker *worker)
-{
-    const struct merge *merge = &worker->merge;
-    size_t bytes_max = worker_state_room_bytes(worker) / 2;
-
-    if (clock_is_grouping(merge->clocks, merge->wall_ms)) {
-        bytes_max = MIN(bytes_max, (size_t)MERGE_GROUPING_STATE_BYTES);
-    }
-    return worker_next_due_ms(worker) != STORE_NEVER &&
-           store_bytes(worker->state.store) > bytes_max;
-}
-
 int64_t worker_merge_advance(struct worker *worker)
 {
     struct merge *merge = &worker->merge;
@@ -195,22 +182,36 @@ int64_t worker_merge_advance(struct worker *worker)
 void worker_merge_begin_round(struct worker *worker)
 {
     struct merge *merge = &worker->merge;
+    const struct heap_node *first = heap_first(&merge->order);
 
-    merge->stall_ms = merge_is_tight(worker)
-                          ? clock_find_stall(merge->clocks, merge->count)
-                          : INT64_MAX;
+    merge->stall_ms = clock_find_stall(merge->clocks, merge->count);
+    merge->is_patient = clock_is_patient(
+        &merge->patience, merge->stall_ms,
+        first == NULL ? CLOCK_HELD : first->key, merge->wall_ms);
+    merge->is_tight =
+        worker_next_due_ms(worker) != STORE_NEVER &&
+        store_bytes(worker->state.store) > worker_state_room_bytes(worker) / 2;
+}
+
+static bool merge_is_stalled(const struct merge *merge,
+                             const struct clock_partition *clock)
+{
+    bool is_old =
+        clock->next_ms >= 0 && clock_is_old(clock->next_ms, merge->wall_ms);
+
+    return clock->next_ms > merge->stall_ms &&
+           (merge->is_tight ? is_old || !clock->is_at_end
+                            : is_old && merge->is_patient);
 }
 
 struct worker_input *worker_merge_next(const struct worker *worker)
 {
-    const struct merge *merge = &worker->merge;
-    struct heap_node *first = heap_first(&merge->order);
+    struct heap_node *first = heap_first(&worker->merge.order);
     struct worker_input *input =
         first == NULL ? NULL : container_of(first, struct worker_input, place);
 
     return input == NULL || input->must_fetch ||
-                   (first->key > merge->stall_ms &&
-                    clock_is_behind(input->clock, merge->wall_ms))
+                   merge_is_stalled(&worker->merge, input->clock)
                ? NULL
                : input;
 }

@@ -53,6 +53,9 @@ struct merge {
     size_t bytes;      /* of all queues */
     size_t share_bytes;
     int64_t stall_ms; /* see clock_find_stall() */
+    struct clock_patience patience;
+    bool is_patient;
+    bool is_tight; /* timers must free room before a backlog adds state */
     struct wall_core wall;
     int64_t wall_ms; /* as last read */
 };

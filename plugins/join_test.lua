@@ -1,0 +1,77 @@
+local function join(options)
+  options.within, options.grace = "10s", "5s"
+  return t.plugin(options,
+    { from = { "a", "b" }, to = { "pairs", options.unmatched } })
+end
+
+local function send(p, topic, timestamp, value, key)
+  return p:process(t.record { topic = topic, timestamp = timestamp,
+    value = value, key = key or "k" })
+end
+
+local function values(emits)
+  local list = {}
+  for i, emit in ipairs(emits) do list[i] = emit.value end
+  return list
+end
+
+t.test("each pair within the time is emitted, in either order", function()
+  local p = join {}
+  t.eq(send(p, "b", 20000, "1"), {})
+  t.eq(send(p, "a", 9999, "2"), {})
+  t.eq(send(p, "a", 10000, "3"), { { topic = "pairs", key = "k",
+    value = '{"a":3,"b":1}', timestamp = 20000, headers = {} } })
+  t.eq(values(send(p, "b", 15000, "4")), { '{"a":2,"b":4}', '{"a":3,"b":4}' })
+  t.eq(send(p, "b", 15000, "5", "other"), {})
+end)
+
+t.test("values keep their digits; text and tombstones become JSON", function()
+  local p = join {}
+  send(p, "a", 1, '{"n": 10.10, "id": 18446744073709551557}')
+  t.eq(values(send(p, "b", 1, 'say "hi"')),
+    { '{"a":{"n": 10.10, "id": 18446744073709551557},"b":"say \\"hi\\""}' })
+  t.ok(send(p, "b", 1, nil)[1].value:find(',"b":null}$'))
+  t.ok(select(2, send(p, "b", 1, "\255")):find("not JSON or text"))
+end)
+
+t.test("an unmatched record of the first source is emitted unchanged", function()
+  local p = join { unmatched = "alone" }
+  p:process(t.record { topic = "a", timestamp = 1000, key = "k", value = "text",
+    headers = { h = "1" } })
+  send(p, "a", 1000, "1", "matched")
+  send(p, "b", 1000, "2", "matched")
+  send(p, "b", 1000, "3", "second")
+  t.eq(p:advance(15000), {})
+  t.eq(p:advance(1), { { topic = "alone", key = "k", value = "text",
+    timestamp = 1000, headers = { h = "1" } } })
+end)
+
+t.test("a record is late once a partner may have left", function()
+  local p = join {}
+  send(p, "a", 1000, "1")
+  p:advance(15001)
+  t.ok(select(2, send(p, "b", 11000, "2")):find("late"))
+  t.eq({ send(p, "b", 11001, "2") }, { {} })
+end)
+
+t.test("fields are compared as text, and become the key", function()
+  local p = join { by = { "id", "order.id" } }
+  send(p, "a", 1, '{"id":7.0}', "x")
+  t.eq(send(p, "b", 1, '{"order":{"id":"7"}}', "y")[1].key, "7")
+  t.ok(select(2, send(p, "b", 1, '{"id":7}')):find('it has no "order.id"'))
+end)
+
+t.test("a record without a key is a dead letter", function()
+  local _, reason = join {}:process(t.record { topic = "a", value = "1" })
+  t.ok(reason:find("set `by`"))
+end)
+
+t.fails("the pairs of one record are limited", function()
+  local p, large = join {}, '"' .. ("x"):rep(400000) .. '"'
+  for _ = 1, 40 do send(p, "a", 1, large) end
+  send(p, "b", 1, "1")
+end, 'the key "k" has too many partners')
+
+t.fails("it needs two sources", function()
+  t.plugin({}, { from = { "a" }, to = { "b" } })
+end, "join needs two sources")

@@ -1,0 +1,255 @@
+"""Pipelines with several sources, and the processors join and window."""
+import json
+import os
+import re
+import signal
+import time
+
+import pytest
+
+import streams
+from pipelines import Operator
+from streams import Streams, declare, now_ms, settle
+from waiting import until
+
+pytestmark = pytest.mark.ours
+
+HOUR = 3_600_000
+DAY_AGO = (now_ms() // HOUR - 24) * HOUR
+TOPICS = "topics = { a = {}, b = {}, out = {}, alone = {} }\n"
+
+
+def pipeline(processor, sources="{ 'a', 'b' }", targets="'out'", keys=""):
+    return (f"{TOPICS}pipelines = {{ p = {{ from = {sources}, to = {targets},"
+            f" {keys} processor = {processor} }} }}\n")
+
+
+def at(ms, value="1", key="k", **more):
+    return {"key": key, "value": value, "timestamp": DAY_AGO + ms, **more}
+
+
+@pytest.fixture
+def op(tmp_path, start_broker):
+    broker = start_broker()
+    operator = Operator(tmp_path, broker.dir())
+    operator.broker = broker
+    yield operator
+    assert not re.search(r"worker has ended \((?!signal 9)", broker.log())
+
+
+@pytest.mark.parametrize("seed", [1, *(
+    pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))])
+def test_a_backlog_gives_the_results_of_sql(op, seed):
+    op.apply(declare(()))
+    Streams(seed, keys=400, delay_ms=5000).send(
+        op, range(DAY_AGO, DAY_AGO + 3_000_000, 100))
+    op.apply(declare(within=20_000, grace=5000))
+    streams.check(op, 20_000)
+
+
+def test_a_live_run_and_its_backlog_give_the_results_of_sql(op):
+    op.apply(declare(["live"], within=300, grace=3000))
+    source, delayed = Streams(1, keys=300, delay_ms=500), False
+    for _ in range(20):
+        began = now_ms()
+        source.send(op, [began] * 100)
+        delayed |= now_ms() - began > 2500
+        time.sleep(0.05)
+    streams.check(op, 300, "live", may_be_late=delayed)
+    op.apply(declare(["live", "again"], within=300, grace=3000))
+    streams.check(op, 300, "again", may_be_late=delayed)
+
+
+def test_killed_workers_and_brokers_change_no_result(op):
+    op.apply(declare(()))
+    Streams(9, keys=500, delay_ms=5000).send(
+        op, range(DAY_AGO, DAY_AGO + 4_000_000, 50))
+    op.apply(declare(within=10_000, grace=5000))
+    for _ in range(4):
+        for row in op.rows("sql", "select pid from pipelines where pid"):
+            os.kill(row["pid"], signal.SIGKILL)
+        time.sleep(0.35)
+    op.broker.kill()
+    op.broker.restart()
+    streams.check(op, 10_000)
+
+
+def test_a_backlog_stays_in_order_through_earlier_pipelines(op):
+    op.apply(declare(()))
+    Streams(3, keys=400, delay_ms=1000).send(
+        op, range(DAY_AGO, DAY_AGO + 4_000_000, 100))
+    op.apply(declare(within=20_000, grace=1000) + """
+      topics.all = { partitions = 2 }
+      pipelines.copy = { from = { 'orders', 'payments' }, to = 'all' }
+      pipelines.w.from = 'all'""")
+    op.status("copy", lag=0)
+    streams.check(op, 20_000)
+
+
+def test_the_state_of_a_backlog_stays_small(op):
+    """All records would need 20 MiB of state. One partition stays empty."""
+    op.apply(declare(()))
+    Streams(4, keys=5000, delay_ms=1000).send(
+        op, range(DAY_AGO, DAY_AGO + 6_000_000, 100))
+    op.apply(declare(within=20_000, grace=1000, keys="memory = '1MiB',")
+             + "topics.payments.partitions = 3")
+    streams.check(op, 20_000)
+    assert op.status("j")["restarts"] == 0
+
+
+def test_records_come_in_the_order_of_their_timestamps(op):
+    op.apply(TOPICS)
+    op.send("a", at(1), at(4), at(5), {"value": "1"})
+    op.send("b", at(2), at(3), at(6))
+    op.apply(pipeline("'s'"), s="""return { api = 2,
+      on_record = function(record, ctx)
+        tm.emit { value = record.topic .. ctx.topic } end }""")
+    assert op.values("out", 7) == ["aa", "bb", "bb", "aa", "aa", "bb", "aa"]
+    row = op.status(lag=0, records=7, source="a", partitions=2)
+    assert json.loads(row["sources"]) == ["a", "b"]
+    assert op.rows("sql", "select topic, offset from offsets order by 1") == [
+        {"topic": "a", "offset": 4}, {"topic": "b", "offset": 3}]
+
+
+@pytest.mark.parametrize("is_stray", [
+    lambda i: i == 10, lambda i: i % 10 == 3], ids=["one", "a tenth"])
+@pytest.mark.parametrize("shift", [23 * HOUR, 24 * HOUR + HOUR // 2, -99 * HOUR])
+def test_stray_timestamps_hold_up_nothing(op, is_stray, shift):
+    op.apply(TOPICS)
+    op.send("a", *(at(i * 100 + shift, key="stray") if is_stray(i)
+                   else at(i * 100) for i in range(20_000)))
+    op.apply(pipeline("{ 'window', size = '100ms', grace = '0s' }", "'a'",
+                      keys="memory = '1MiB',"))
+    wanted = sum(not is_stray(i) for i in range(20_000))
+    op.status(state="running", lag=0)
+    until(lambda: sum(r["key"] == "k" for r in op.read("out")) == wanted)
+    assert {row["key"] for row in op.read("p.dlq")} <= {"stray"}
+    assert op.status()["restarts"] == 0
+
+
+@pytest.mark.parametrize("processor", ["{ 'window', size = '1s' }",
+                                       "{ 'join', within = '1s' }"])
+def test_a_late_record_is_a_dead_letter_also_after_a_kill(op, processor):
+    op.apply(pipeline(processor))
+    op.send("a", at(0, "first"))
+    op.status(records=1)
+    settle(op, "p")
+    before = op.values("out")
+    op.broker.kill()
+    op.broker.restart()
+    op.send("b", at(500, "second"))
+    op.status(late=1, dead_letters=1, lag=0)
+    assert op.values("p.dlq") == ["second"]
+    assert "raise `grace`" in op.run("dlq", "reasons", "p")
+    assert '"b"' in op.run("consume", "p.dlq", "--to", "end", "--json")
+    assert op.values("out") == before
+
+
+def test_a_rewind_without_the_state_finds_nothing_late(op):
+    config = pipeline("{ 'join', within = '1s' }")
+    op.apply(TOPICS)
+    op.send("a", at(0))
+    op.send("b", at(1))
+    op.apply(config)
+    op.status(records=2)
+    settle(op, "p")
+    op.apply(config + "pipelines.p.paused = true")
+    op.status(state="paused")
+    op.run("group", "reset", "tidemark.pipeline.p", "--to", "first", "--yes")
+    op.run("topic", "delete", "p.state", "--yes")
+    op.apply(config)
+    assert op.values("out", 2) == ['{"a":1,"b":1}'] * 2
+
+
+def test_late_entries_of_other_processors_are_counted(op):
+    op.apply(pipeline("{ 'dedup', within = '1s' }", "'a'"))
+    op.send("a", at(5000))
+    op.status(records=1)
+    settle(op, "p")
+    op.send("a", at(0))
+    op.status(records=2, late=1, dead_letters=0)
+
+
+def test_a_key_with_too_many_partners_stops_the_join(op):
+    op.apply(TOPICS)
+    op.send("b", *(at(i, key="bot") for i in range(10_001)))
+    op.apply(pipeline("'join'"))
+    error = op.status(state="failing")["error"]
+    assert 'offset 10000 of "b-0"' in error
+    assert 'the key "bot" has too many partners' in error
+    op.apply(pipeline("{ 'join', on_error = 'dead_letter' }"))
+    op.status(state="running", lag=0, dead_letters=1)
+
+
+def test_a_busy_key_with_few_partners_does_not_stop_it(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i * 1000) for i in range(12_000)))
+    op.send("b", at(5000))
+    op.apply(pipeline("{ 'join', within = '1s', grace = '0s' }"))
+    settle(op, "p")
+    assert len(op.read("out")) == 3
+
+
+def test_a_failure_names_the_source(op):
+    op.apply(TOPICS.replace(
+        "out = {}", "out = { config = { ['cleanup.policy'] = 'compact' } }"))
+    op.send("a", at(1), at(3))
+    op.send("b", at(0), at(2, key=None))
+    op.apply(pipeline("nil").replace(
+        "out = {}", "out = { config = { ['cleanup.policy'] = 'compact' } }"))
+    assert 'offset 1 of "b-0"' in op.status(state="failing", lag=2)["error"]
+
+
+def test_a_source_can_be_added_and_moved(op):
+    op.apply(pipeline("nil", "'a'"))
+    op.send("a", "a1")
+    op.send("b", "b1")
+    op.read("out", 1)
+    assert "from a -> b + a; reads a backlog of 1 record" in op.apply(
+        pipeline("nil", "{ 'b', 'a' }"))
+    op.read("out", 2)
+    op.apply(pipeline("nil", "{ 'a', 'b' }"))
+    op.send("b", "b2")
+    assert op.values("out", 3) == ["a1", "b1", "b2"]
+    (op.path / "config.lua").write_text(op.run("export"))
+    op.run("plan")
+    assert "uses it" in op.run("topic", "delete", "b", "--yes", code=1)
+
+
+def test_two_views_of_one_topic_are_joined(op):
+    op.apply(pipeline("{ 'join', by = { 'id', 'order' } }", "{ 'x', 'y' }")
+             + """views = {
+      x = { from = 'a', where = { ['value.kind'] = 'x' } },
+      y = { from = 'a', where = { ['value.kind'] = 'y' } } }""")
+    op.send("a", '{"kind":"x","id":7}', '{"kind":"y","order":"7"}')
+    assert [(row["key"], row["value"]) for row in op.read("out", 1)] == [
+        ("7", '{"x":{"kind":"x","id":7},"y":{"kind":"y","order":"7"}}')]
+    op.status(lag=0)
+
+
+def test_the_plan_tries_a_join_on_both_sources(op):
+    op.apply(TOPICS)
+    op.send("a", '{"id":1}', '{"id":2}')
+    op.send("b", '{"id":1}')
+    config = pipeline("{ 'join', by = 'id', unmatched = 'alone' }",
+                      targets="{ 'out', 'alone' }")
+    (op.path / "config.lua").write_text(config.replace("'id'", "'di'"))
+    assert '"di", which is in 0 of the last 3' in op.run("plan", code=2)
+    plan = op.apply(config)
+    assert "tried on the last 3 records: 1 to out, 1 to alone" in plan
+    assert "reads a backlog of 3 records" in plan
+    assert "warning" not in plan
+
+
+@pytest.mark.parametrize("config, words", [
+    (pipeline("'join'", "'a'"), "join needs two sources"),
+    (pipeline("{ 'join', unmatched = 'alone' }"), 'to = { "PAIRS", "alone" }'),
+    (pipeline("'join'", targets="{ 'out', 'alone' }"), 'unmatched = "alone"'),
+    (pipeline("{ 'join', by = { 'x', 'y', 'z' } }"), "one for each source"),
+    (pipeline("nil", "{ 'a', 'a' }"), 'names "a" twice'),
+    (pipeline("nil", "{ 'a', 'out' }"), "cycle: out -> pipeline p -> out"),
+    (pipeline("nil", str({f"t{i}" for i in range(9)})), "the limit is 8"),
+], ids=range(7))
+def test_a_wrong_declaration_is_refused(tmp_path, config, words):
+    (tmp_path / "config.lua").write_text(config)
+    assert words in Operator(tmp_path, tmp_path).run("config", "check", code=1)
