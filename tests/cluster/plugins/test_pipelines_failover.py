@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+import streams
 from cluster import until
 from network import Relay
 from pipelines import PADDED_SUM, Operator, is_alive
@@ -74,3 +75,27 @@ def test_the_worker_outlasts_the_other_brokers(new_cluster, tmp_path):
         cluster.start()
         cluster.wait_in_sync()
     op.check_sums(41_000)
+
+
+@pytest.mark.parametrize("fault", [
+    "kill", pytest.param("isolate", marks=pytest.mark.slow)])
+def test_a_join_is_right_through_a_failover(new_cluster, tmp_path, fault):
+    cluster = new_cluster(network=Relay).start()
+    op = Operator(tmp_path, cluster[1].data)
+    op.apply(streams.declare(()))
+    began = streams.now_ms() - 86_400_000
+    streams.Streams(5, keys=500, delay_ms=5000).send(
+        op, range(began, began + 2_000_000, 50))
+    cluster.wait_in_sync()
+    op.apply(streams.declare(within=10_000, grace=5000))
+    host = cluster[op.status("j", state="running")["broker"]]
+    op.data = cluster.others(host)[0].data
+    op.run("consume", "paid", "--count", 1)
+    if fault == "isolate":
+        cluster.network.isolate(host)
+    else:
+        host.kill()
+    cluster.leader("orders")
+    cluster.network.heal()
+    cluster.start()
+    streams.check(op, 10_000)

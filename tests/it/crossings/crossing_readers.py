@@ -119,6 +119,28 @@ class Pipeline(Consumer):
         return got
 
 
+class Join(Pipeline):
+    """No record has a partner, so each waits in the state and then goes to
+    `unmatched`."""
+
+    def declare(self):
+        name, paused = self.case.name, json.dumps(self.world.is_paused)
+        return ("".join(f'topics["{name}.{part}"] = {{ partitions = 1 }}\n'
+                        for part in ("none", "pairs", "out")) +
+                f'pipelines["{name}-p"] = {{ paused = {paused}, from = '
+                f'{{ "{self.case.topic.shown}", "{name}.none" }}, '
+                f'to = {{ "{name}.pairs", "{name}.out" }}, processor = '
+                f'{{ "join", within = "0s", grace = "2s", '
+                f'unmatched = "{name}.out" }} }}\n')
+
+    def read(self):
+        got = super().read()
+        until(lambda: list(self.case.sql(
+            f"select 1 from pipelines where name = '{self.case.name}-p' "
+            "and state_keys = 0")), pause=PAUSE)
+        return got + self.consume(f"{self.case.name}.out")
+
+
 class Lookup(Pipeline):
     """A pipeline looks up each key that was written since the last reading."""
     needs_compaction = True
@@ -212,4 +234,5 @@ class Mirror(Consumer):
 
 
 READERS = {"consumer": Consumer, "queue": Queue, "pipeline": Pipeline,
-           "lookup": Lookup, "sql": Sql, "replay": Replay, "mirror": Mirror}
+           "join": Join, "lookup": Lookup, "sql": Sql, "replay": Replay,
+           "mirror": Mirror}

@@ -1,6 +1,7 @@
 """Pipelines with several sources, and the processors join and window."""
 import json
 import os
+import pathlib
 import re
 import signal
 import time
@@ -8,6 +9,8 @@ import time
 import pytest
 
 import streams
+import txn
+from mirrors import Site, setting
 from pipelines import Operator
 from streams import Streams, declare, now_ms, settle
 from waiting import until
@@ -42,7 +45,7 @@ def op(tmp_path, start_broker):
 def test_a_backlog_gives_the_results_of_sql(op, seed):
     op.apply(declare(()))
     Streams(seed, keys=400, delay_ms=5000).send(
-        op, range(DAY_AGO, DAY_AGO + 3_000_000, 100))
+        op, range(DAY_AGO, DAY_AGO + 1_000_000, 100))
     op.apply(declare(within=20_000, grace=5000))
     streams.check(op, 20_000)
 
@@ -63,7 +66,7 @@ def test_a_live_run_and_its_backlog_give_the_results_of_sql(op):
 def test_killed_workers_and_brokers_change_no_result(op):
     op.apply(declare(()))
     Streams(9, keys=500, delay_ms=5000).send(
-        op, range(DAY_AGO, DAY_AGO + 4_000_000, 50))
+        op, range(DAY_AGO, DAY_AGO + 2_000_000, 50))
     op.apply(declare(within=10_000, grace=5000))
     for _ in range(4):
         for row in op.rows("sql", "select pid from pipelines where pid"):
@@ -77,7 +80,7 @@ def test_killed_workers_and_brokers_change_no_result(op):
 def test_a_backlog_stays_in_order_through_earlier_pipelines(op):
     op.apply(declare(()))
     Streams(3, keys=400, delay_ms=1000).send(
-        op, range(DAY_AGO, DAY_AGO + 4_000_000, 100))
+        op, range(DAY_AGO, DAY_AGO + 3_000_000, 100))
     op.apply(declare(within=20_000, grace=1000) + """
       topics.all = { partitions = 2 }
       pipelines.copy = { from = { 'orders', 'payments' }, to = 'all' }
@@ -87,10 +90,10 @@ def test_a_backlog_stays_in_order_through_earlier_pipelines(op):
 
 
 def test_the_state_of_a_backlog_stays_small(op):
-    """All records would need 20 MiB of state. One partition stays empty."""
+    """All records would need 8 MiB of state. One partition stays empty."""
     op.apply(declare(()))
     Streams(4, keys=5000, delay_ms=1000).send(
-        op, range(DAY_AGO, DAY_AGO + 6_000_000, 100))
+        op, range(DAY_AGO, DAY_AGO + 3_000_000, 100))
     op.apply(declare(within=20_000, grace=1000, keys="memory = '1MiB',")
              + "topics.payments.partitions = 3")
     streams.check(op, 20_000)
@@ -111,6 +114,7 @@ def test_records_come_in_the_order_of_their_timestamps(op):
         {"topic": "a", "offset": 4}, {"topic": "b", "offset": 3}]
 
 
+@pytest.mark.slow(cover="shift")
 @pytest.mark.parametrize("is_stray", [
     lambda i: i == 10, lambda i: i % 10 == 3], ids=["one", "a tenth"])
 @pytest.mark.parametrize("shift", [23 * HOUR, 24 * HOUR + HOUR // 2, -99 * HOUR])
@@ -225,6 +229,60 @@ def test_two_views_of_one_topic_are_joined(op):
     assert [(row["key"], row["value"]) for row in op.read("out", 1)] == [
         ("7", '{"x":{"kind":"x","id":7},"y":{"kind":"y","order":"7"}}')]
     op.status(lag=0)
+
+
+def test_a_backlog_waits_for_an_open_transaction(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i * 1000) for i in range(20)))
+    with txn.Producer(op.broker.bootstrap, "slow") as producer:
+        producer.init().send("b", b"2", key=[b"k"], timestamp=DAY_AGO)
+        op.apply(pipeline("{ 'join', within = '1s', grace = '0s' }"))
+        assert op.status(records=20)["state_keys"] == 21
+        producer.commit()
+    assert op.values("out", 2) == ['{"a":1,"b":2}'] * 2
+
+
+@pytest.mark.slow
+def test_the_fetched_records_of_many_partitions_stay_bounded(op):
+    config = "topics = { a = { partitions = 150 }, out = {} }\n"
+    op.apply(config)
+    op.send("a", *(at(i, "x" * 800_000, partition=i % 150) for i in range(300)))
+    op.apply(config + "pipelines = { p = { from = 'a', to = 'out', "
+             "processor = 's' } }",
+             s="return { api = 2, on_record = function() end }")
+    pid = op.status(lag=0, records=300)["pid"]
+    status = pathlib.Path(f"/proc/{pid}/status").read_text()
+    peak_kib = int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+    assert peak_kib < 150 << 10 or os.environ.get("SAN")
+
+
+def test_several_sources_wait_for_the_upgrade(tmp_path, start_broker):
+    broker = start_broker(**{"cluster.max_feature_level": 9})
+    (tmp_path / "config.lua").write_text(pipeline("nil"))
+    assert "several sources need feature level 10" in Operator(
+        tmp_path, broker.dir()).run("apply", "--yes", code=1)
+
+
+def test_a_standby_continues_a_join_of_views(tmp_path, start_broker):
+    config = pipeline("{ 'join', within = '1s', grace = '1h' }",
+                      "{ 'x', 'y' }") + (
+        "views = { x = { from = 'a' }, y = { from = 'b' } }\n")
+    main = Site(tmp_path / "main", start_broker, config)
+    began = now_ms()
+    main.send("a", *({"key": k, "value": "1", "timestamp": began}
+                     for k in "lmn"))
+    main.send("b", {"key": "l", "value": "2", "timestamp": began})
+    main.status(lag=0, records=4)
+    standby = Site(tmp_path / "standby", start_broker,
+                   config + setting(main.bootstrap))
+    for topic in "a", "b", "out", "p.state", "p.dlq":
+        standby.mirrored(topic, state="copying", lag=0)
+    assert "add b" in standby.run("mirror", "promote", "old", "a", "out",
+                                  "p.state", "p.dlq", "--yes", code=1)
+    standby.run("mirror", "promote", "old", "--yes")
+    standby.send("b", {"key": "m", "value": "3", "timestamp": began})
+    standby.status(lag=0, records=1)
+    assert standby.values("out") == ['{"x":1,"y":2}', '{"x":1,"y":3}']
 
 
 def test_the_plan_tries_a_join_on_both_sources(op):

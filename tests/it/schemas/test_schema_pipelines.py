@@ -347,3 +347,14 @@ def test_a_remote_replay_needs_only_the_right_to_read(tmp_path):
                                              key=framed(1, b"\2k")))
         assert 'AVRO "Ada!"' in broker.remote("ann").run(
             "plugin", "replay", script, "--topic", "users")[1]
+
+
+def test_a_join_reads_keys_and_values_of_each_format(case, tmp_path):
+    case.apply(more=f"""pipelines.{case.name} = {{ to = "T.out",
+      from = {{ "T.in", "T.table" }}, processor = "join" }}""")
+    case.put((case.avro("string"), "k"), "Ada")
+    case.send(case.name + ".in", (case.json(type="string"), "k"),
+              (case.protobuf(tmp_path, "int64 id = 1;"), {"id": 2 ** 60}))
+    assert list(map(json.loads, case.op.values(case.name + ".out", 1))) == [
+        {case.name + ".in": {"id": 2 ** 60},
+         case.name + ".table": {"name": "Ada"}}]

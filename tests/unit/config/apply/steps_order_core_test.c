@@ -33,10 +33,13 @@ static struct step view(const char *name, const char *source)
 static struct step pipeline(const char *name, const char *from)
 {
     struct pipeline *wanted = ARENA_NEW(&arena, struct pipeline);
+    struct str *source = ARENA_NEW(&arena, struct str);
     struct step step = topic(STEP_LINEUP, name);
 
     wanted->name = step.topic;
-    wanted->from = str_of(from);
+    *source = str_of(from);
+    wanted->sources = source;
+    wanted->sources_count = 1;
     step.resource = RESOURCE_PIPELINE;
     step.pipeline = wanted;
     return step;

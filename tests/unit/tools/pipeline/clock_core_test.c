@@ -72,6 +72,74 @@ static void a_wall_time_that_goes_back_does_not_hold_the_clock(void **state)
     assert_int_equal(clock_advance(&part, 1, 102000), 102000);
 }
 
+enum { WALL_MS = 10000000 };
+
+static int64_t judge(struct clock_partition *part, const int64_t *times,
+                     size_t count)
+{
+    clock_judge_next(part, times, count, WALL_MS);
+    return part->newest_ms;
+}
+
+static void a_stray_timestamp_does_not_move_the_time(void **state)
+{
+    const int64_t times[] = {10, 9000, 11, 1, -1, 12, 13, INT64_MAX};
+    const int64_t wanted[] = {10, 10, 11, 11, 11, 12, 13, WALL_MS};
+    struct clock_partition part = {.newest_ms = CLOCK_HELD};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
+        assert_int_equal(judge(&part, times + i, ARRAY_COUNT(times) - i),
+                         wanted[i]);
+        assert_int_equal(part.next_ms, wanted[i]);
+    }
+}
+
+static void a_lone_recent_record_does_not_end_an_import(void **state)
+{
+    struct clock_partition part = {.newest_ms = 5, .is_at_end = true, .end = 1};
+
+    (void)state;
+    assert_int_equal(clock_advance(&part, 1, WALL_MS), 5);
+    part.end++;
+    assert_int_equal(judge(&part, (const int64_t[]){WALL_MS}, 1), 5);
+    assert_int_equal(part.next_ms, WALL_MS);
+    assert_int_equal(clock_advance(&part, 1, WALL_MS), 5);
+    assert_int_equal(judge(&part, (const int64_t[]){6}, 1), 6);
+}
+
+static void an_import_holds_its_empty_partitions_at_first(void **state)
+{
+    struct clock_partition parts[] = {
+        {.newest_ms = 5, .is_at_end = true},
+        {.newest_ms = CLOCK_HELD, .is_at_end = true}};
+
+    (void)state;
+    for (int64_t ms = 0; ms <= 3000; ms += 1000) {
+        parts[0].asked_ms = parts[1].asked_ms = WALL_MS + ms;
+        parts[0].newest_ms++;
+        parts[0].end++;
+        assert_true(clock_advance(parts, 2, WALL_MS + ms) ==
+                    (ms < 2000 ? CLOCK_HELD : parts[0].newest_ms));
+        assert_true(clock_find_stall(&parts[1], 1) ==
+                    (ms < 2000 ? CLOCK_HELD : INT64_MAX));
+    }
+}
+
+static void
+the_merge_waits_only_while_a_stalled_partition_catches_up(void **state)
+{
+    struct clock_patience patience = {0};
+
+    (void)state;
+    assert_true(clock_is_patient(&patience, 10, 20, WALL_MS));
+    assert_true(clock_is_patient(&patience, 20, 500, WALL_MS + 2900));
+    assert_true(clock_is_patient(&patience, 21, 500, WALL_MS + 5800));
+    assert_false(clock_is_patient(&patience, 22, 500, WALL_MS + 5900));
+    assert_false(clock_is_patient(&patience, 23, 900, WALL_MS + 9000));
+    assert_true(clock_is_patient(&patience, INT64_MAX, 900, WALL_MS + 9000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -81,6 +149,11 @@ int main(void)
         cmocka_unit_test(old_records_hold_the_clock_while_they_keep_coming),
         cmocka_unit_test(a_backlog_without_timestamps_follows_the_wall_time),
         cmocka_unit_test(a_wall_time_that_goes_back_does_not_hold_the_clock),
+        cmocka_unit_test(a_stray_timestamp_does_not_move_the_time),
+        cmocka_unit_test(a_lone_recent_record_does_not_end_an_import),
+        cmocka_unit_test(an_import_holds_its_empty_partitions_at_first),
+        cmocka_unit_test(
+            the_merge_waits_only_while_a_stalled_partition_catches_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
