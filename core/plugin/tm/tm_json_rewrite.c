@@ -131,6 +131,63 @@ static void rewrite_check_rules(lua_State *lua, struct str json)
     lua_settop(lua, top);
 }
 
+/* Pushes the path without its last name. Returns false, and pushes nothing, if
+ * it has only one name. MAY_LJMP. */
+static bool rewrite_push_parent(lua_State *lua, int path)
+{
+    struct str text = tm_check_str(lua, path);
+    const char *dot = memrchr(text.ptr, '.', text.len);
+
+    if (dot != NULL) {
+        lua_pushlstring(lua, text.ptr, (size_t)(dot - text.ptr));
+    }
+    return dot != NULL;
+}
+
+/* Whether the rules lack the parent of some path. MAY_LJMP. */
+static bool rewrite_lacks_parent(lua_State *lua)
+{
+    int top = lua_gettop(lua);
+    bool is_lacking = false;
+
+    for (lua_pushnil(lua); !is_lacking && lua_next(lua, 2) != 0;
+         lua_settop(lua, top + 1)) {
+        is_lacking = lua_type(lua, top + 1) == LUA_TSTRING &&
+                     rewrite_push_parent(lua, top + 1) &&
+                     lua_rawget(lua, 2) == LUA_TNIL;
+    }
+    lua_settop(lua, top);
+    return is_lacking;
+}
+
+/* Replaces the rules by a copy that searches each parent without a rule of its
+ * own. Otherwise a rule for "a.b" alone would hide nothing. MAY_LJMP. */
+static void rewrite_add_parents(lua_State *lua)
+{
+    int copy = lua_gettop(lua) + 1;
+
+    lua_newtable(lua);
+    for (lua_pushnil(lua); lua_next(lua, 2) != 0; lua_settop(lua, copy + 1)) {
+        lua_pushvalue(lua, copy + 1);
+        lua_insert(lua, -2);
+        lua_rawset(lua, copy);
+        lua_pushvalue(lua, copy + 1);
+        while (lua_type(lua, -1) == LUA_TSTRING &&
+               rewrite_push_parent(lua, -1)) {
+            vm_check_deadline(lua);
+            lua_replace(lua, -2);
+            lua_pushvalue(lua, -1);
+            if (lua_rawget(lua, 2) == LUA_TNIL) {
+                lua_pushvalue(lua, -2);
+                lua_pushboolean(lua, true);
+                lua_rawset(lua, copy);
+            }
+            lua_pop(lua, 1);
+        }
+    }
+    lua_replace(lua, 2);
+}
+
 /* For a value with a prefix. Returns the number of results, or 0 if the value
  * is to be rewritten as JSON. json: NULL if it is not JSON. */
 static int rewrite_binary(lua_State *lua, struct str text,
@@ -180,6 +237,9 @@ int tm_json_rewrite(lua_State *lua)
     }
     if (!is_json) {
         return rewrite_fail(lua, "not JSON");
+    }
+    if (rewrite_lacks_parent(lua)) {
+        rewrite_add_parents(lua);
     }
     lua_pushliteral(lua, "");
     tm_out_begin(lua);

@@ -333,6 +333,17 @@ def test_run_explains_mistakes_once(kit, body, said, code):
     assert told[code == 0].count(said) == 1 + code
 
 
+def test_a_rule_of_rewrite_needs_no_rules_for_its_parents(kit):
+    folder = serializer(kit, """local rules = { ["a.b.c"] = "0", ["x.y"] = "0",
+        x = false, ["dotted.name"] = "0" }
+      local value = tm.json.rewrite(r.value, rules)
+      assert(rules.a == nil)
+      return value""")
+    given = '{"a":[{"b":{"c":1,"d":2}}],"x":{"y":3},"dotted.name":4,"c":5}'
+    row, = rows(plugin(folder, "run", "p", "--json", given=given))
+    assert row["value"] == '{"a":[{"b":{"c":0,"d":2}}],"dotted.name":0,"c":5}'
+
+
 def test_paths_may_be_written_as_in_sql(kit):
     folder = serializer(kit, """return tm.json.edit(tm.json.encode {
       r:json("$.a[1].b") or false, r:json("a[1].b"),
