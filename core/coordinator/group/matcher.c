@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/regex.h"
+#include "metadata/model/topic_config_core.h"
 #include "plugin/lua/watchdog.h"
 
 enum { MATCHER_LOGGED_BYTES = 200 }; /* of an expression */
@@ -22,6 +23,7 @@ struct matcher_pattern {
     struct str expression; /* follows this struct */
     struct list uses;
     bool is_matched;
+    bool has_overlap;    /* the log has reported it */
     const char *problem; /* NULL: no search has left a name undecided */
     struct matcher_names names;
     struct arena texts; /* of the names */
@@ -40,6 +42,8 @@ struct matcher_search {
     struct matcher_names names;
     struct arena texts;
     const char *problem; /* NULL: each name was decided */
+    struct str overlap;  /* a matching view or .dlq of a matching topic */
+    struct str source;   /* that topic */
 };
 
 struct matcher_job {
@@ -104,6 +108,29 @@ static void matcher_search_names(struct matcher_search *search,
     arena_reset(&arena);
 }
 
+static void matcher_find_overlap(const struct image *image,
+                                 struct matcher_search *search)
+{
+    const struct matcher_names *names = &search->names;
+    struct map matched = {0};
+
+    for (int32_t i = 0; i < names->count; i++) {
+        map_put(&matched, names->items[i], search);
+    }
+    for (int32_t i = 0; search->overlap.len == 0 && i < names->count; i++) {
+        const struct topic *topic = image_find_topic(image, names->items[i]);
+        struct str source = topic_is_view(topic)
+                                ? topic->view_of
+                                : topic_name_without_dlq(topic->name);
+
+        if (source.len > 0 && map_find(&matched, source) != NULL) {
+            search->overlap = topic->name;
+            search->source = source;
+        }
+    }
+    map_fini(&matched);
+}
+
 static void matcher_search(const struct matcher_job *job,
                            struct matcher_search *search)
 {
@@ -122,6 +149,9 @@ static void matcher_search(const struct matcher_job *job,
     }
     for (int32_t i = 0; search->has_changed && i < names->count; i++) {
         names->items[i] = arena_str(&search->texts, names->items[i]);
+    }
+    if (search->has_changed && !pattern->has_overlap) {
+        matcher_find_overlap(job->image, search);
     }
 }
 
@@ -168,6 +198,24 @@ static void matcher_log(struct matcher *matcher,
                 pattern->expression.ptr, search->problem);
 }
 
+static void matcher_log_overlap(struct matcher *matcher,
+                                const struct matcher_search *search)
+{
+    const struct matcher_pattern *pattern = search->pattern;
+    const struct matcher_use *first =
+        container_of(pattern->uses.next, struct matcher_use, node);
+
+    trace_gated(&matcher->overlap_lines, env_now_ms(matcher_env(matcher)), 1,
+                "group \"%.*s\": the regular expression \"%.*s\" matches "
+                "both \"%.*s\" and \"%.*s\", so members that may read both "
+                "get records twice, or get rejected records: list the names "
+                "instead, as in \"a|b\"",
+                STR_ARG(first->user->group->id),
+                (int)MIN(pattern->expression.len, MATCHER_LOGGED_BYTES),
+                pattern->expression.ptr, STR_ARG(search->source),
+                STR_ARG(search->overlap));
+}
+
 /* The search gets the old matches, and frees them. */
 static void matcher_publish(struct matcher *matcher,
                             struct matcher_search *search)
@@ -203,6 +251,10 @@ static void matcher_finish(struct work *work)
         if (is_used && search->problem != NULL) {
             search->pattern->problem = search->problem;
             matcher_log(matcher, search);
+        }
+        if (is_used && search->overlap.len > 0) {
+            search->pattern->has_overlap = true;
+            matcher_log_overlap(matcher, search);
         }
         if (is_used && search->has_changed) {
             matcher_publish(matcher, search);

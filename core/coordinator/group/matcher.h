@@ -32,6 +32,7 @@ struct matcher {
     struct matcher_job *job;   /* NULL: none runs */
     bool is_due;               /* another job must follow it */
     struct trace_gate lines;
+    struct trace_gate overlap_lines;
 };
 
 /* Whether a member may subscribe with the expression. */

@@ -435,6 +435,22 @@ def test_a_pattern_with_many_alternatives_gets_its_topics(member, topic):
 
 
 @pytest.mark.ours
+@pytest.mark.parametrize("other", ["t.dlq", "t.view"])
+def test_a_pattern_that_takes_a_topic_with_its_letters_or_view_is_logged(
+        groups, other):
+    groups.config("topics = { t = {}, ['t.dlq'] = {}, ['t.x'] = {} }\n"
+                  "views = { ['t.view'] = { from = 't' } }")
+    groups.start()
+    raw = groups.connect()
+    for harmless in "t|t[.]x", "t[.](dlq|view)":
+        settle([Member(raw, harmless, SubscribedTopicRegex=harmless).beat()], 2)
+    assert "matches both" not in groups.broker.log()
+    settle([Member(raw, "g", SubscribedTopicRegex=f"t|{other}").beat()], 2)
+    assert (f'group "g": the regular expression "t|{other}" matches both "t" '
+            f'and "{other}"') in groups.broker.log()
+
+
+@pytest.mark.ours
 def test_a_pattern_that_cannot_be_matched_is_an_error(groups):
     groups.declare().start()
     raw, pattern = groups.connect(), "t|x(a*){300}[bc]"
