@@ -17,6 +17,7 @@ struct list_row {
     const char *initial; /* "": none */
     const char *values;
     const char *example; /* as in config.lua */
+    const char *sample;  /* its value; NULL if `values` says enough */
     const char *about;
     const char *kafka; /* "": none */
 };
@@ -37,33 +38,34 @@ static const char list_page[] =
     "core/docs/reference/settings.md -->\n"
     "\n"
     "A broker needs no settings. It reads `config.lua` in the folder where it "
-    "is started, or the file that `--config`\nnames:\n"
-    "\n"
-    "```lua\n"
-    "node = { data_dir = \"/srv/tidemark\" }\n"
-    "topics = {\n"
-    "  users = { partitions = 4 },\n"
-    "  [\"my-orders\"] = { partitions = 6, config = { [\"retention.ms\"] = "
-    "\"30d\" } },\n"
-    "}\n"
-    "```\n"
-    "\n"
+    "is started, or the file that `--config`\nnames. "
     "`--set limits.memory=1GiB` on the command line overrides the file. "
-    "`tidemark config check` names every mistake\nwithout starting a broker, "
-    "and `tidemark config list` prints this page on a terminal. "
-    "Changes of broker settings and\nlisteners need a restart, with these "
-    "exceptions. `tidemark apply` changes the "
-    "[defaults of topics](../defaults.md),\n"
-    "and the security mode, users, rights and quotas. SIGHUP reads `mirrors`, "
-    "`log_level` and the cluster's secrets,\nand `cluster.peers` when a "
-    "cluster [grows](../operating.md#grow) or an address changes.\n"
+    "`tidemark config check` names every\nmistake without starting a broker, "
+    "and `tidemark config list` prints this page with an example of each "
+    "setting.\n\n"
+    "Changes of broker settings and listeners need a restart, with these "
+    "exceptions. `tidemark apply` changes the\n"
+    "[defaults of topics](../defaults.md), "
+    "and the security mode, users, rights and quotas. SIGHUP reads `mirrors`,\n"
+    "`log_level` and the cluster's secrets, and `cluster.peers` when a "
+    "cluster [grows](../operating.md#grow) or an address\nchanges.\n"
     "\n"
+    "* A dot in a name stands for a table: `limits.memory` is `limits = { "
+    "memory = \"1GiB\" }`.\n"
     "* Sizes are numbers of bytes, or text such as `\"64MiB\"` (1024) and "
     "`\"64MB\"` (1000).\n"
     "* Durations are text such as `\"500ms\"`, `\"30s\"`, `\"10m\"`, `\"12h\"` "
     "and `\"7d\"`.\n"
     "* Kafka's names work too: `node = { config = { [\"num.partitions\"] = 3 } "
     "}`, or `--set num.partitions=3`.\n";
+
+/* The page names these topic configs, and gives them no row. */
+#define LIST_WITHOUT_EFFECT                                                    \
+    "`local.retention.bytes`, `local.retention.ms`, `preallocate`, "           \
+    "`remote.copy.lag.bytes`, `remote.copy.lag.ms` and\n`segment.jitter.ms` "  \
+    "are stored, but have no effect yet. `remote.storage.enable`, "            \
+    "`remote.log.copy.disable` and\n`remote.log.delete.on.disable` must be "   \
+    "false."
 
 static struct list_row *list_add(struct list *list)
 {
@@ -262,6 +264,10 @@ static void list_add_setting(struct list *list, const struct setting *setting,
         return;
     }
     row->values = list_values(list, setting);
+    if (is_lua || setting->type == SETTING_TEXT ||
+        setting->type == SETTING_FOLDERS || setting->type == SETTING_PLUGIN) {
+        row->sample = value;
+    }
     if (setting->initial != NULL &&
         (prefix[0] == '\0' || strcmp(setting->initial, "-1") != 0)) {
         row->initial = setting->initial;
@@ -322,21 +328,43 @@ static void list_print_terminal(struct list *list, const char *title)
     fputc('\n', list->out);
 }
 
+/* The cell "Values": a range shows its type by its units. */
+static void list_print_values(FILE *out, const struct list_row *row)
+{
+    const char *range = strstr(row->values, " from ");
+
+    fputs(range == NULL ? row->values : range + strlen(" from "), out);
+    if (row->sample != NULL) {
+        fprintf(out, ": `%s`", row->sample);
+    }
+}
+
 static void list_print_markdown(const struct list *list, const char *title,
                                 const char *intro)
 {
+    bool has_kafka = false;
+
+    for (size_t i = 0; i < list->count; i++) {
+        has_kafka = has_kafka || list->rows[i].kafka[0] != '\0';
+    }
     fprintf(list->out,
-            "\n## %s\n\n%s%s| Setting | Default | Values | Meaning | Example | "
-            "Kafka's name |\n| --- | --- | --- | --- | --- | --- |\n",
-            title, intro, intro[0] == '\0' ? "" : "\n\n");
+            "\n## %s\n\n%s%s| Setting | Default | Values | Meaning |%s\n"
+            "| --- | --- | --- | --- |%s\n",
+            title, intro, intro[0] == '\0' ? "" : "\n\n",
+            has_kafka ? " Kafka's name |" : "", has_kafka ? " --- |" : "");
     for (size_t i = 0; i < list->count; i++) {
         const struct list_row *row = &list->rows[i];
         const char *quote = row->initial[0] == '\0' ? "" : "`";
         const char *kafka = row->kafka[0] == '\0' ? "" : "`";
 
-        fprintf(list->out, "| `%s` | %s%s%s | %s | %s | `%s` | %s%s%s |\n",
-                row->name, quote, row->initial, quote, row->values, row->about,
-                row->example, kafka, row->kafka, kafka);
+        fprintf(list->out, "| `%s` | %s%s%s | ", row->name, quote, row->initial,
+                quote);
+        list_print_values(list->out, row);
+        fprintf(list->out, " | %s |", row->about);
+        if (has_kafka) {
+            fprintf(list->out, " %s%s%s |", kafka, row->kafka, kafka);
+        }
+        fputc('\n', list->out);
     }
 }
 
@@ -360,6 +388,12 @@ static void list_topic_configs(struct list *list)
         if (config->instead != NULL) {
             continue; /* it is set elsewhere */
         }
+        if (list->is_markdown &&
+            strstr(LIST_WITHOUT_EFFECT,
+                   arena_printf(&list->arena, "`%s`", config->name).ptr) !=
+                NULL) {
+            continue;
+        }
         row = list_add(list);
         row->name = config->name;
         row->about = topic_config_about(config, &list->arena).ptr;
@@ -376,8 +410,8 @@ static void list_topic_configs(struct list *list)
              "`tidemark topic alter orders --config retention.ms=30d` at any "
              "time. For all topics without a "
              "value of their own:\n`defaults = { config = { [\"retention.ms\"] "
-             "= \"30d\" } }`. The configs of remote storage, `preallocate` "
-             "and\n`segment.jitter.ms` are stored, but have no effect yet.");
+             "= \"30d\" } }`. Kafka's name is that of the "
+             "default.\n\n" LIST_WITHOUT_EFFECT);
 }
 
 /* Whose records stay: a table, checked in settings_plugin.c. */
@@ -389,6 +423,7 @@ static void list_add_keep(struct list *list)
     row->values = "list of texts";
     row->about = "Clients whose records stay in the partition that they chose; "
                  "a * at the end stands for any text.";
+    row->sample = "{ \"mirror*\" }";
     row->example = "keep = { client_ids = { \"mirror*\" } }";
 }
 
@@ -469,8 +504,8 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         list_add_setting(list, &settings_of_listener[i], "listeners.N.");
     }
     list_end(list, "Listeners",
-             "`listeners = { { bind = \"127.0.0.1:9092\" }, { bind = "
-             "\"127.0.0.1:9094\" } }`. Without any, a broker listens on\n"
+             "`listeners = { { bind = \"127.0.0.1:9094\" } }`. Without any, a "
+             "broker listens on "
              "`127.0.0.1:9092` and `[::1]:9092`.");
     for (size_t i = 0; i < TOPIC_FIELDS; i++) {
         list_add_setting(list, &settings_of_topic[i], "topics.NAME.");
@@ -483,14 +518,10 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         list_add_setting(list, &settings_of_partitioner[i], "");
     }
     list_add_keep(list);
-    list_end(
-        list, "Partitioners",
-        "In the table of a `partitioner`, beside the options of the "
-        "plugin:\n`topics = { orders = { partitioner = { \"by-region\", "
-        "regions = { eu = { 0, 1 } }, mode = \"shadow\" } } }`.\nThe plugin "
-        "is `by-region.lua` in the folder of `plugins.path`. Short ones "
-        "fit into the config:\n`partitioner = inline [[ return "
-        "function(key, all) ... end ]]`.");
+    list_end(list, "Partitioners",
+             "In the table of a `partitioner`, beside the options of the "
+             "plugin:\n`topics = { orders = { partitioner = { \"by-region\", "
+             "regions = { eu = { 0, 1 } }, mode = \"shadow\" } } }`.");
     list_lineups(list);
     list_fields(
         list, settings_of_view, VIEW_FIELDS, "Views",

@@ -7,7 +7,10 @@
  *   | column | is |
  *   | --- | --- |
  *   | `name` | the topic's name; the key |
- */
+ *   | `by_file`, `by_line` | as in `acls` |
+ *
+ * A row may name several columns. A meaning of only "as in `TABLE`" is replaced
+ * by that of the same column in TABLE. */
 #include "tools/sql/page.h"
 
 #include "server/admin/texts.h"
@@ -53,13 +56,16 @@ static struct page_column **page_take(struct page_table *table, struct str line,
                                       struct page_column **last,
                                       struct arena *arena)
 {
-    struct str name = page_between(&line, "| `", "` | ");
+    struct str row = line;
+    struct str names = page_between(&row, "| ", " | ");
+    struct str about = page_between(&row, "", " |");
 
-    if (!str_is_null(name)) {
+    for (struct str name = page_between(&names, "`", "`"); !str_is_null(name);
+         name = page_between(&names, ", `", "`")) {
         *last = ARENA_NEW(arena, struct page_column);
         (*last)->name = arena_str(arena, name);
-        (*last)->about = arena_str(arena, page_between(&line, "", " |"));
-        return &(*last)->next;
+        (*last)->about = arena_str(arena, about);
+        last = &(*last)->next;
     }
     if (line.len > 0 && line.ptr[0] != '|' && table->columns == NULL) {
         table->about = str_is_null(table->about)
@@ -68,6 +74,25 @@ static struct page_column **page_take(struct page_table *table, struct str line,
                                           STR_ARG(line));
     }
     return last;
+}
+
+/* The column's meaning, from another table if its row only refers to that. */
+static struct str page_meaning(const struct page_table *tables,
+                               const struct page_column *column)
+{
+    struct str rest = column->about;
+    struct str name = page_between(&rest, "as in `", "`");
+    const struct page_table *table =
+        str_is_null(name) || rest.len > 0 ? NULL : page_find(tables, name);
+
+    for (const struct page_column *other = table == NULL ? NULL
+                                                         : table->columns;
+         other != NULL; other = other->next) {
+        if (str_eq(other->name, column->name)) {
+            return page_meaning(tables, other);
+        }
+    }
+    return column->about;
 }
 
 const struct page_table *page_tables(struct arena *arena)
@@ -91,6 +116,12 @@ const struct page_table *page_tables(struct arena *arena)
             table = NULL;
         } else if (table != NULL) {
             last = page_take(table, line, last, arena);
+        }
+    }
+    for (table = first; table != NULL; table = table->next) {
+        for (struct page_column *at = table->columns; at != NULL;
+             at = at->next) {
+            at->about = page_meaning(first, at);
         }
     }
     return first;

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 import clients
+from applying import setting_examples
 from calls import topics
 from commands import refused, run
 from meta_db import wait_rows
@@ -171,11 +172,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     page = (clients.ROOT / "core/docs/reference/settings.md").read_text()
     done = run(tmp_path, "config", "list", "--markdown")
     assert (done.returncode, done.stdout) == (0, page)
-    examples = {}
-    for section in page.split("\n## ")[1:]:
-        title = section.partition("\n")[0]
-        examples[title] = re.findall(r"^\| `.*\| `([^`]*)` \| [^|]*\|$", section,
-                                     re.M)
+    examples = setting_examples()
     queue, assignor, unassigned = examples.pop("Groups")
     retention, = examples.pop("Dead letters")
     *pipeline, deleted = examples.pop("Pipelines")

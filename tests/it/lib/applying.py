@@ -106,10 +106,19 @@ class Site:
         assert answer["Results"][0]["ErrorCode"] == 0, answer
 
 
+def setting_examples() -> dict[str, list[str]]:
+    """The examples of `tidemark config list`, by the title of their section."""
+    listed = subprocess.run([clients.PROGRAM, "config", "list"], text=True,
+                            capture_output=True, timeout=60, check=True).stdout
+    return {section.partition("  ")[0]: re.findall(
+        r" Example: (.*?)(?: Kafka: \S+)?$", section, re.M)
+        for section in listed.strip().split("\n\n")}
+
+
 def all_configs():
-    """A topic for each topic config, with the example of the settings' page."""
-    page = (clients.ROOT / "core/docs/reference/settings.md").read_text()
-    found = re.findall(r"\| `(\[\"([a-z.]+)\"\] = [^`]*)` \|", page)
+    """A topic for each topic config, with its example."""
+    found = [(text, text.split('"')[1])
+             for text in setting_examples()["Topic configs"]]
     assert len(found) > 30
     return ", ".join(f"['{name}'] = {{ config = {{ {text} }} }}"
                      for text, name in found)

@@ -1,6 +1,7 @@
 """A first search with SQL: patterns, the list of tables, and usual mistakes."""
 import contextlib
 import json
+import re
 import sqlite3
 import subprocess
 
@@ -107,3 +108,9 @@ def test_tables_are_explained_in_plain_text_and_the_common_ones_first(sql):
     assert names[:3] == ["records", "topics", "partitions"]
     assert len(names) == len(set(names)) == schema.count("\ncolumn ")
     assert not [mark for mark in ("`", "](", "**") if mark in tables + schema]
+
+
+def test_columns_that_share_a_row_of_the_manual_each_have_their_meaning(sql):
+    assert re.search(r"^by_line +the line in that file$",
+                     sql(".schema topic_history"), re.M)
+    assert re.findall(r".*  as in \w+$", sql(".schema"), re.M) == []

@@ -1242,8 +1242,6 @@ static char *read_text(const char *path, struct arena *arena)
     return text;
 }
 
-/* core/docs/reference/sql.md: "## `table`", then a line "| `column` | ..."
- * for each, in the order of the table. */
 /* Changes as text, the newest first, but for what the topic began with. */
 static bool note_change(void *arg, const struct db_change *change)
 {
@@ -1295,6 +1293,25 @@ static void another_program_reads_the_state_while_the_node_writes(void **unused)
     node_fini(&n);
 }
 
+/* Whether a row below this heading of core/docs/reference/sql.md names the
+ * column in its first cell. */
+static bool section_has_column(const char *heading, const char *column,
+                               struct arena *arena)
+{
+    const char *end = strstr(heading + 1, "\n#");
+    struct str quoted = arena_printf(arena, "`%s`", column);
+
+    for (const char *row = strstr(heading, "\n| ");
+         row != NULL && (end == NULL || row < end);
+         row = strstr(row + 1, "\n| ")) {
+        if (memmem(row, (size_t)(strstr(row, " | ") - row), quoted.ptr,
+                   quoted.len) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void every_column_is_documented(void **unused)
 {
     struct node n;
@@ -1322,17 +1339,12 @@ static void every_column_is_documented(void **unused)
         const char *column = (const char *)sqlite3_column_text(s, 1);
         char *heading =
             strstr(readme, arena_printf(&n.arena, "\n### `%s`", table).ptr);
-        char *line;
-        char *next;
 
         if (heading == NULL) {
             fail_msg("core/docs/reference/sql.md says nothing of table %s",
                      table);
         }
-        next = strstr(heading + 1, "\n#");
-        line =
-            strstr(heading, arena_printf(&n.arena, "\n| `%s` | ", column).ptr);
-        if (line == NULL || (next != NULL && line > next)) {
+        if (!section_has_column(heading, column, &n.arena)) {
             fail_msg("core/docs/reference/sql.md says nothing of %s.%s", table,
                      column);
         }

@@ -24,7 +24,8 @@ export async function loadManual(signal) {
     if (query && title.endsWith("?")) manual.questions.push({ title, query });
     if (!name) continue;
     const rows = /\| column \|.*\n((?:\|.*\n)+)/.exec(section)?.[1] ?? "";
-    const columns = [...rows.matchAll(/^\| `(\w+)` \| (.*) \|$/gm)].map((row) => ({ name: row[1], text: plain(row[2]) }));
+    const columns = [...rows.matchAll(/^\| `(.*?)` \| (.*) \|$/gm)]
+      .flatMap((row) => row[1].split("`, `").map((column) => ({ name: column, text: plain(row[2]) })));
     manual.tables.push({ name, text: plain(intro), columns });
   }
   return manual;
