@@ -281,6 +281,9 @@ static void view_take(struct view_run *run, const struct batch_header *header,
         render->leader_epoch = header->leader_epoch;
     }
     render->halt = filtered->halt;
+    if (filtered->halt == CHAIN_HALT_FAILED && run->counts != NULL) {
+        atomic_store(&run->counts->stopped_ms, render->now_ms);
+    }
     run->scanned_count += filtered->scanned_count;
     if (filtered->failures > 0) {
         view_note_failures(run, filtered);

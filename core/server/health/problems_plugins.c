@@ -1,10 +1,11 @@
 /* problems_plugins.c - attached plugins that do not run on this broker, or
- * that withhold values. */
+ * that withhold values; views that have stopped at a record. */
 #include "server/health/problems.h"
 
 #include "plugin/attach/plugin_manager.h"
+#include "plugin/view/view_read.h"
 
-enum { PROBLEMS_WITHHELD_MS = 3600 * 1000 };
+enum { PROBLEMS_WITHHELD_MS = 3600 * 1000, PROBLEMS_STOPPED_MS = 60 * 1000 };
 
 /* The text has no reason, because a reason may quote the value. */
 static void problems_check_withheld(struct problems *problems,
@@ -69,8 +70,35 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     problems_add(problems, &problem);
 }
 
+/* image_each_topic()'s each. Readers of a stopped view get no error. */
+static void problems_check_view(struct topic *topic, void *arg)
+{
+    struct problems *problems = arg;
+    struct env *env = loop_env(controller_loop(problems->options->controller));
+    const struct view_counts *counts =
+        topic_is_view(topic) ? view_read_counts(topic) : NULL;
+    int64_t last_ms = counts == NULL ? 0 : atomic_load(&counts->stopped_ms);
+    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "view_stopped"};
+
+    if (last_ms == 0 || env_now_ms(env) - last_ms > PROBLEMS_STOPPED_MS) {
+        return;
+    }
+    problem.text = arena_printf(
+        problems->arena,
+        "view \"%s\": in the last minute, a reader got no further records, "
+        "because a record failed and the view has on_error = \"stop\"",
+        topic->name.ptr);
+    problem.remedy =
+        STR_LIT("`tidemark plugin errors` shows the record; correct the view "
+                "and run `tidemark apply`, or move the group past the record "
+                "with `tidemark group reset`");
+    problems_add(problems, &problem);
+}
+
 void problems_find_plugins(struct problems *problems)
 {
+    image_each_topic(controller_image(problems->options->controller),
+                     problems_check_view, problems);
     plugin_manager_each(problems->options->plugins, problems_check_plugin,
                         problems);
 }

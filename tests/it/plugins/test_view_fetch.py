@@ -292,8 +292,17 @@ def test_stop_ends_before_the_failed_record(site, raw, topic, failing, plugin):
     assert spans(calls.fetch(raw, view, 2, wait=10, low=1)) == []
     assert first_error(site, view)[:2] == (plugin, 2)
     assert view in site.run("plugin", "errors", "--data", site.broker.dir())[0]
+
+    def is_reported():
+        # Other tests leave problems that decide the exit code.
+        status, _ = site.spawn("cluster", "status", "--data",
+                               site.broker.dir()).communicate(timeout=60)
+        return f'view "{view}": in the last minute, a reader got no' in status
+
+    assert is_reported()
     declare(site, topic, failing)
     assert read(raw, view, 2) == [(3, b'{"id":3}')]
+    assert not is_reported()
 
 
 def stats(site, view):
