@@ -1,6 +1,7 @@
 -- join: a pipeline pairs the records of two topics by key and time.
 --
---   pipelines.paid = { from = { "orders", "payments" }, to = { "paid", "unpaid" },
+--   pipelines.match = { from = { "orders", "payments" },
+--     to = { "paid", "unpaid" },
 --     processor = { "join", within = "1h", unmatched = "unpaid" } }
 --
 -- Each pair goes to the first target, as {"orders":...,"payments":...}. A record

@@ -1,6 +1,6 @@
 -- window: a pipeline counts and sums the records of each key in fixed windows.
 --
---   pipelines.visits = { from = "clicks", to = "visits",
+--   pipelines.count = { from = "clicks", to = "visits",
 --     processor = { "window", size = "1m", by = "page", sum = "ms" } }
 --
 -- It emits once for each window and key, `grace` after the window's end:
