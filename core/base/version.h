@@ -1,7 +1,8 @@
-/* version.h - the version of this program. */
+/* version.h - the version of this program, also of its packages. */
 #ifndef BASE_VERSION_H
 #define BASE_VERSION_H
 
-#define TIDEMARK_VERSION "0.1.0"
+/* The second number is the feature level, STATE_SCHEMA_VERSION. */
+#define TIDEMARK_VERSION "0.10.0"
 
 #endif
