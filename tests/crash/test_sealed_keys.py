@@ -85,7 +85,7 @@ def test_a_backup_and_a_recovery_keep_logins_and_the_ca(node):
     # The quorum's log has all commands, and with them the key.
     for path in (*node.data.glob("meta.db*"), node.data / "seal.key"):
         path.unlink()
-    run(node, "cluster", "recover", "--yes")
+    assert "Restart all producers" in run(node, "cluster", "recover", "--yes")
     log_in(node.start(), ca)
 
 

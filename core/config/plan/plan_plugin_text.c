@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cluster/controller/plugin_attach_core.h"
 #include "base/diff_json_core.h"
+#include "base/jsonscan.h"
 #include "plugin/lua/value.h"
 
 enum { PLAN_DIGEST_SHOWN = 8 }; /* characters */
@@ -282,6 +283,15 @@ static struct str plan_serializers_text(const struct plan_item *item,
     return arena_printf(arena, "%s%s", list.ptr, changes.ptr);
 }
 
+/* queue: its settings, as JSON. */
+static bool plan_queue_drops_dead_jobs(struct str queue)
+{
+    struct jsonscan_value value;
+    bool failed = false;
+
+    return !jsonscan_find(queue, STR_LIT("dead_letter"), &value, &failed);
+}
+
 /* "queue changed, lock "1m" -> "5m", router none -> by-key@1f" */
 static struct str plan_queue_text(const struct plan_plugin *pair,
                                   struct arena *arena)
@@ -297,6 +307,12 @@ static struct str plan_queue_text(const struct plan_plugin *pair,
     after.spec.options = pair->wanted->spec.queue;
     if (is_new) {
         plan_new_options_text(arena, &after, &text);
+        if (plan_queue_drops_dead_jobs(after.spec.options)) {
+            text = arena_printf(arena,
+                                "%s, drops jobs that keep failing (dead_letter "
+                                "= true keeps them)",
+                                text.ptr);
+        }
     } else {
         struct attachment before = {.options = pair->attached->queue};
 

@@ -7,6 +7,7 @@
 #include "plugin/host/option_types.h"
 #include "plugin/host/review.h"
 #include "config/settings/settings_sent.h"
+#include "config/settings/settings_stored.h"
 
 /* A plugin whose files were read. */
 struct settings_source {
@@ -360,6 +361,19 @@ static void load_check_durations(const struct plugin_taken *p,
     }
 }
 
+static void load_check_secrets(struct plugin_taken *p)
+{
+    struct str name = settings_find_plain_secret(p->out);
+
+    if (!str_is_null(name)) {
+        complaint_add(
+            &p->work->warnings, p->plugin->place, p->given->path,
+            "the option %.*s is a secret, and meta.db and its backups would "
+            "hold its value: write secret \"env:NAME\" or secret \"file:PATH\"",
+            STR_ARG(name));
+    }
+}
+
 /* Loads it with the partitions that the topic will have. is_new: no other topic
  * has had this source, so its lines are reviewed. */
 static void load_try(struct plugin_taken *p, bool is_new)
@@ -378,6 +392,7 @@ static void load_try(struct plugin_taken *p, bool is_new)
                                  &out->arena);
         load_check_place(p, plugin_program_manifest(program));
         load_check_durations(p, plugin_program_manifest(program));
+        load_check_secrets(p);
         /* Only the broker can load a plugin with its real secrets. */
         if (!p->is_wrong && p->work->input->sender != NULL &&
             settings_allow_secrets(NULL, p->out->spec.options, NULL) ==

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "io/loop/file.h"
 
 static struct str policy_full_path(struct policy_taken *p, const char *file)
@@ -121,12 +122,58 @@ static void policy_take_superusers(struct policy_taken *p)
 
 #define POLICY_QUOTA_EXAMPLE "{ user = \"shop\", produce = \"10MiB\" }"
 
+const char *settings_policy_warn_of_quota(const struct auth_quota *quota,
+                                          struct arena *arena)
+{
+    /* The defaults of a batch's limit and of a request's timeout, and the
+     * burst that a quota allows. */
+    enum { BATCH_BYTES = 1 << 20, TIMEOUT_S = 30, BURST_S = 10 };
+    int64_t rate = MIN(quota->produce > 0 ? quota->produce : INT64_MAX,
+                       quota->consume > 0 ? quota->consume : INT64_MAX);
+    int64_t pause_s = BATCH_BYTES / rate - BURST_S;
+
+    return pause_s < TIMEOUT_S
+               ? NULL
+               : arena_printf(arena,
+                              "at %s/s, a batch of 1MiB pauses its client for "
+                              "%s, so its requests time out: keep the rate "
+                              "above a tenth of the largest batch",
+                              units_size_text(arena, rate),
+                              units_duration_about(arena, pause_s * 1000))
+                     .ptr;
+}
+
+static void policy_add_quota(struct policy_taken *p,
+                             const struct setting_given *entry,
+                             const struct quota_given *given)
+{
+    struct auth_change change = {
+        .kind = AUTH_SET_QUOTA,
+        .quota = {.user = str_of(given->user),
+                  .client_id = str_of(given->client_id),
+                  .produce = given->produce,
+                  .consume = given->consume}};
+    size_t complaints = p->work->complaints.count;
+    const char *warning =
+        settings_policy_warn_of_quota(&change.quota, p->work->complaints.arena);
+
+    if (settings_policy_take(p, entry, change) == NULL &&
+        p->work->complaints.count == complaints) {
+        settings_fields_refuse(
+            p->work, entry,
+            "an earlier quota is for the same clients: write produce "
+            "and consume in one table");
+    } else if (warning != NULL) {
+        complaint_add(&p->work->warnings, entry->value->place, entry->path,
+                      "%s", warning);
+    }
+}
+
 static void policy_take_quota(struct policy_taken *p,
                               const struct setting_given *entry)
 {
     struct setting_given slots[QUOTA_FIELDS] = {0};
     struct quota_given quota = {0};
-    size_t complaints = p->work->complaints.count;
     bool is_good = settings_fields_take(p->work, entry, POLICY_QUOTA_EXAMPLE,
                                         settings_of_quota, QUOTA_FIELDS, slots);
 
@@ -150,19 +197,8 @@ static void policy_take_quota(struct policy_taken *p,
         settings_fields_refuse(p->work, &slots[QUOTA_USER],
                                "write \"%s\", without \"User:\"",
                                quota.user + 5);
-    } else if (settings_policy_take(
-                   p, entry,
-                   (struct auth_change){
-                       .kind = AUTH_SET_QUOTA,
-                       .quota = {.user = str_of(quota.user),
-                                 .client_id = str_of(quota.client_id),
-                                 .produce = quota.produce,
-                                 .consume = quota.consume}}) == NULL &&
-               p->work->complaints.count == complaints) {
-        settings_fields_refuse(
-            p->work, entry,
-            "an earlier quota is for the same clients: write produce "
-            "and consume in one table");
+    } else {
+        policy_add_quota(p, entry, &quota);
     }
 }
 

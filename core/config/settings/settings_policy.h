@@ -25,6 +25,11 @@ struct wanted_item *settings_policy_take(struct policy_taken *p,
                                          const struct setting_given *given,
                                          struct auth_change change);
 
+/* The warning for a quota that is too low for a full batch; NULL: its rates are
+ * high enough, or not set. */
+const char *settings_policy_warn_of_quota(const struct auth_quota *quota,
+                                          struct arena *arena);
+
 /* settings_users.c, settings_acls.c */
 void settings_users_take(struct policy_taken *p);
 void settings_acls_take(struct policy_taken *p);

@@ -9,6 +9,7 @@
 #include "tools/backup/restore_txn_core.h"
 #include "metadata/model/mirror_core.h"
 #include "base/mem.h"
+#include "base/units.h"
 #include "tools/client/client_topic.h"
 #include "storage/log/log.h"
 #include "storage/files/small_files.h"
@@ -32,7 +33,8 @@ struct restorer {
     enum err err; /* the first one */
     struct why *why;
     size_t topics_at;
-    struct topic *topic; /* the partition that is being written: */
+    int64_t expired_bytes; /* of the topic: see restorer_has_expired() */
+    struct topic *topic;   /* the partition that is being written: */
     int32_t index;
     char *path;
     struct manifest_partition files;
@@ -157,6 +159,36 @@ static enum err restorer_append(struct restorer *r, struct str batches,
                : ERR_NONE;
 }
 
+/* Whether the batch has passed its topic's retention since the backup began. */
+static bool restorer_has_expired(const struct restorer *r,
+                                 const struct batch_header *batch)
+{
+    const struct topic_settings *settings = &r->topic->settings;
+
+    return (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
+           settings->retention_ms >= 0 && batch->max_timestamp >= 0 &&
+           batch->max_timestamp >=
+               r->store->finished.began_ms - settings->retention_ms &&
+           batch->max_timestamp < env_wall_ms(r->env) - settings->retention_ms;
+}
+
+static void restorer_report_expired(struct restorer *r)
+{
+    struct arena arena = {0};
+
+    r->report->note(
+        r->report->arg, false, r->topic->name.ptr,
+        arena_printf(
+            &arena,
+            "%s of records have passed the retention of %s since the backup, "
+            "so the broker will delete them: to keep them, raise retention.ms "
+            "within 5 minutes of its start (storage.retention_check)",
+            units_size_about(&arena, r->expired_bytes),
+            units_duration_readable(&arena, r->topic->settings.retention_ms))
+            .ptr);
+    arena_reset(&arena);
+}
+
 /* Leaves out the batches that lie wholly below the start. */
 static enum err restorer_write(struct restorer *r, uint8_t *batches,
                                size_t bytes, struct why *why)
@@ -177,6 +209,8 @@ static enum err restorer_write(struct restorer *r, uint8_t *batches,
         }
         if (!err && r->has_batches) {
             restore_txns_note(&r->txns, batches + at, &batch);
+            r->expired_bytes +=
+                restorer_has_expired(r, &batch) ? batch.bytes : 0;
         }
         backup_clear_producer(batches + at);
     }
@@ -255,6 +289,10 @@ static bool restorer_advance(struct restorer *r)
     if (r->topic != NULL && ++r->index < r->topic->partitions_count) {
         return true;
     }
+    if (r->expired_bytes > 0) {
+        restorer_report_expired(r);
+    }
+    r->expired_bytes = 0;
     r->index = 0;
     return topics_next(&r->state->topics, &r->topics_at, &r->topic);
 }

@@ -185,7 +185,8 @@ static void restore_show_next(const struct restore_options *options)
                options->data_folder);
     }
     printf("Start the broker with node.id = %d and this data folder. It is a "
-           "new cluster of one broker.\n",
+           "new cluster of one broker, so its backups need a new folder.\n"
+           "Restart all consumers and transactional producers.\n",
            options->node_id);
 }
 

@@ -272,7 +272,8 @@ static void recover_print_result(const struct telling *t)
     }
     printf("Recovered. The old metadata is kept in %s.\nStart this broker. "
            "Other brokers join it with empty data folders; keep their old "
-           "ones.\n",
+           "ones.\nRestart all producers. The cluster has a new id, so its "
+           "backups need a new folder.\n",
            t->recovery->kept);
 }
 

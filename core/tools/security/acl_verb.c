@@ -92,6 +92,15 @@ static void acl_warn_mode(const struct security_client *job)
     }
 }
 
+static bool acl_makes_administrator(const struct auth_change *change)
+{
+    const struct acl *acl = &change->acl;
+
+    return change->kind == AUTH_ADD_ACL && acl->permission == ACL_ALLOW &&
+           acl->resource == ACL_CLUSTER &&
+           (acl->operation == ACL_ALTER || acl->operation == ACL_ALL);
+}
+
 /* Prints the ACLs of the batch. result: "added" or "removed". */
 static void acl_print_changes(const struct security_client *job,
                               const char *result)
@@ -108,6 +117,11 @@ static void acl_print_changes(const struct security_client *job,
         } else if (security_client_prints_text(job)) {
             printf("%s: %.*s\n", result,
                    STR_ARG(acl_text(acl, job->cli.args->arena)));
+            if (acl_makes_administrator(&job->changes[i])) {
+                puts("  this is an administrator's right: it allows changing "
+                     "every ACL and password, and attaching plugins that see "
+                     "all records");
+            }
         }
     }
     fflush(stdout); /* before any warning */

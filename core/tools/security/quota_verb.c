@@ -4,6 +4,7 @@
 #include "base/jsonscan.h"
 #include "base/jsonwrite.h"
 #include "base/units.h"
+#include "config/settings/settings_policy.h"
 #include "tools/security/security_client.h"
 
 static struct auth_change quota_read_entity(struct security_client *job)
@@ -117,6 +118,9 @@ static int quota_send(struct security_client *job,
                       const struct auth_change *change,
                       const struct security_row *old, const char *result)
 {
+    const char *warning =
+        settings_policy_warn_of_quota(&change->quota, job->cli.args->arena);
+
     security_client_add(job, change);
     security_client_send(job);
     if (security_client_prints_json(job)) {
@@ -128,6 +132,10 @@ static int quota_send(struct security_client *job,
         if (change->sets_percentage) {
             puts("  request_percentage: removed");
         }
+    }
+    if (cli_is_ok(&job->cli) && warning != NULL) {
+        fflush(stdout);
+        print_warning(warning);
     }
     if (cli_is_ok(&job->cli) && old != NULL) {
         security_row_warn_declared(old->tree, "this quota",

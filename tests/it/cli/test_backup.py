@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import stat
+import time
 
 import pytest
 
@@ -68,6 +69,29 @@ def test_no_broker_starts_in_a_backup(node, folder):
     assert "is a backup" in run("cluster", "recover", "--data", folder, "--yes",
                                 status=1).stderr
     assert_restores(node, folder)
+
+
+def test_a_restore_names_records_that_have_expired_since_the_backup(folder):
+    """Each topic has a record for every second from `first` on."""
+    now = int(time.time() * 1000)
+    with Node() as node:
+        node.start()
+        for topic, first, configs in (
+                ("brief", now, {}), ("ancient", 1, {}),
+                ("week", now, {"retention.ms": "604800000"}),
+                ("forever", now, {"retention.ms": "-1"}),
+                ("table", now, {"cleanup.policy": "compact"})):
+            create(node, topic, **{"retention.ms": "1", **configs})
+            with node.connect() as connection:
+                calls.append(connection, topic, *(
+                    records.batch([b"a"], key=b"k", timestamp=first + 1000 * n)
+                    for n in range(60)))
+        began = backup(node, folder)["began_at"]
+    until(lambda: time.time() * 1000 > began + 1100, 60)
+    done = run("restore", folder, "--data", folder.parent / "restored")
+    note, = done.stderr.splitlines()
+    assert note.startswith("note: brief: ") and "raise retention.ms" in note
+    assert "Restart all consumers and transactional producers" in done.stdout
 
 
 def test_records_configs_and_offsets_come_back(node, folder):

@@ -262,6 +262,26 @@ def test_a_check_opens_no_port_and_no_folder(tmp_path):
     assert {p.name for p in tmp_path.iterdir()} == {"config.lua", "calls"}
 
 
+@pytest.mark.parametrize("text, bad, good, warning", (
+    ("security = { quotas = { { user = 'a', produce = %s } } }",
+     "'1KiB'", "'100KiB'", "security.quotas.1: at 1KiB/s, a batch of 1MiB"),
+    ("topics = { t = { serializers = { { inline [[ return { api = 1, options ="
+     " { key = { type = 'secret' } }, on_produce = function() end } ]],"
+     " key = %s } } } }",
+     "env 'KEY'", "secret 'env:KEY'", "the option key is a secret, and meta.db")
+), ids=("quota", "secret"))
+def test_a_risky_value_gets_a_warning(tmp_path, text, bad, good, warning):
+    def check(value):
+        (tmp_path / "config.lua").write_text(text % value)
+        done = run(tmp_path, "config", "check", KEY="hunter2")
+        assert done.returncode == 0, done
+        return done.stderr
+
+    said = check(bad)
+    assert said.startswith("config.lua:1: warning: ") and warning in said
+    assert "hunter2" not in said and check(good) == ""
+
+
 def test_the_status_of_a_check(tmp_path):
     for status, args in ((0, ()), (1, ("--config", "none.lua")),
                          (2, ("--config",)), (2, ("more",))):

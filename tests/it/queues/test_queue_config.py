@@ -175,6 +175,15 @@ def test_each_mistake_is_named(tmp_path):
 
 
 @pytest.mark.ours
+def test_the_plan_says_that_a_new_queue_drops_dead_jobs(site):
+    site.config("groups = { a = { queue = {} },"
+                " b = { queue = { dead_letter = true } } }")
+    plan = site.run("apply", "--yes")[0]
+    assert "a: new queue, drops jobs that keep failing" in plan
+    assert plan.count("drops jobs") == 1
+
+
+@pytest.mark.ours
 def test_plan_apply_reload_export_and_drift(site):
     site.config(GROUPS)
     assert 'm*: new queue, lock "1m"' in site.run("apply", "--yes")[0]

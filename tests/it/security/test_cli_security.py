@@ -204,6 +204,23 @@ def test_mistakes_are_named_and_change_nothing(secure):
     assert secure.run("user", "list") + secure.run("acl", "list") == before
 
 
+def test_a_grant_says_that_it_makes_an_administrator(secure, name):
+    for makes, *words in ((True, "allow", name, "alter", "--cluster"),
+                          (True, "allow", name, "all", "--cluster"),
+                          (False, "allow", name, "describe", "--cluster"),
+                          (False, "allow", name, "alter", "--topic", name),
+                          (False, "remove", name, "all", "--cluster", "--yes"),
+                          (False, "deny", name, "alter", "--cluster")):
+        assert makes == ("administrator's right" in secure.run("acl", *words))
+
+
+def test_a_quota_that_is_too_low_for_a_batch_gets_a_warning(secure, name):
+    command = "quota", "set", "--user", name, "--produce", "1MiB", "--consume"
+    assert "warning: at 1KiB/s, a batch of 1MiB pauses" in secure.run(
+        *command, "1KiB")
+    assert "warning" not in secure.run(*command, "100KiB")
+
+
 def test_check_names_the_deciding_acl(secure, name):
     def check(*flags, code):
         return secure.run("acl", "check", name, "describe", "--topic", "ab",
