@@ -105,20 +105,18 @@ topics = {
 
 -- A view is a read-only topic that shows some records and fields of another
 -- topic, with its own offsets and rights. See core/docs/views.md.
--- views = {
---   ["users.west"] = {
---     from = "users",
---     where = { ["value.address.country"] = { "DE", "FR" } },
---     select = { "name", "born", "address.country" },
---   },
+views = {}
+-- views["users.west"] = {
+--   from = "users",
+--   where = { ["value.address.country"] = { "DE", "FR" } },
+--   select = { "name", "born", "address.country" },
 -- }
 
 -- A pipeline reads one topic, runs a Lua processor on each record, and writes to
 -- other topics, exactly once. See core/docs/pipelines.md.
--- topics["users.unique"] = {}
--- pipelines = {
---   unique = { from = "users", to = "users.unique", processor = "dedup" },
--- }
+pipelines = {}
+-- topics["users.once"] = {}
+-- pipelines.once = { from = "users", to = "users.once", processor = "dedup" }
 
 -- A mirror copies topics and group offsets from Kafka or another Tidemark, with
 -- the same offsets. See core/docs/mirrors.md.
@@ -135,5 +133,6 @@ topics = {
 --   topics["events." .. region] = { partitions = 3 }
 -- end
 
--- Other files, which can say `topics = {` again:
+-- A table with names, such as `topics` or `groups`, that is written again adds
+-- to the earlier one, also in other files. For a list, use table.insert.
 -- include "topics/*.lua"

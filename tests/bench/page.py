@@ -14,11 +14,12 @@ import textwrap
 
 import chart
 import results
+import summaries
 from options import ROOT
 
 GUIDE = ROOT / "core/docs/performance.md"
 PAGES = (GUIDE, ROOT / "core/docs/reference/benchmarks.md",
-         ROOT / "tests/bench/FIGURES.md")
+         ROOT / "tests/bench/FIGURES.md", ROOT / "README.md")
 TABLE = re.compile(r"(<!-- cases: ([\w ]+) -->\n).*?(?=<!-- end -->)", re.S)
 MACHINE = re.compile(r"(?<=<!-- machine -->\n).*?(?=<!-- end -->)", re.S)
 CHART = re.compile(r"(?<=<!-- chart -->\n).*?(?=<!-- end -->)", re.S)
@@ -71,7 +72,8 @@ def rewrite(pages: list[str],
     if all(name in cases for name in chart.CASES):
         link = PICTURE_LINK + (f"{note}\n\n" if note else "")
         pages = [CHART.sub(lambda _: link, page) for page in pages]
-    return [TABLE.sub(replace, page) for page in pages], missing
+    pages = [TABLE.sub(replace, page) for page in pages]
+    return summaries.rewrite(pages), missing
 
 
 def main() -> None:

@@ -28,11 +28,12 @@ def shell(lines, **variables):
 
 def test_the_tutorial_goes_on_when_a_leader_is_killed(request):
     start, kill, restart = re.findall(r"(?:^    [a-z].*\n)+", PAGE, re.M)
-    first, look = start.split("\n", 1)
+    first, create, look = start.split("\n", 2)
     servers, handle = shell(first + "\necho $BROKER $CLUSTER").split()
     request.addfinalizer(lambda: subprocess.run(
         [ROOT / "scripts/broker", "rm", handle], capture_output=True))
     names = {"BROKER": servers, "CLUSTER": handle}
+    shell(create, **names)
 
     def shows_three_copies():
         text = shell(look, **names)

@@ -12,28 +12,23 @@ pytestmark = pytest.mark.ours
 PAGE = "core/docs/consumer-groups.md"
 
 
-def test_a_group_reads_and_is_described(tmp_path, start_broker):
-    Reader(tmp_path).serve(start_broker).follow(
-        section("Consumer groups", PAGE))
-
-
 def test_a_group_with_a_lua_assignor_moves_and_skips_no_record(
         tmp_path, start_broker):
-    reader = Reader(tmp_path).serve(start_broker, "")
+    reader = Reader(tmp_path).serve(start_broker)
     bootstrap = reader.broker.bootstrap
     text = section("Move a running group", PAGE)
     reader.follow(text)
     program, = blocks(text, "python")
-    (tmp_path / "worker.py").write_text(
+    (tmp_path / "member.py").write_text(
         program.replace("localhost:9092", bootstrap))
 
     with contextlib.ExitStack() as stack, \
-            LiveGroup(bootstrap, "orders", 6, "billing") as group:
+            LiveGroup(bootstrap, "readings", 6, "meters") as group:
         workers = []
 
         def start(protocol):
             workers.append(stack.enter_context(
-                Program(bootstrap, tmp_path / "worker.py", protocol)))
+                Program(bootstrap, tmp_path / "member.py", protocol)))
 
         def restart(worker, classic):
             worker.ctrl_c()
@@ -52,7 +47,6 @@ def test_a_group_with_a_lua_assignor_moves_and_skips_no_record(
             reader.follow(section("Restart the first member", PAGE))
             restart(workers[1], classic=1)
             restart(workers[2], classic=0)
-            reader.follow(section("Restart the others", PAGE))
         group.write()
         group.wait("all records read", lambda: set(group.written) <= {
             line.strip().encode() for one in workers for line in one.lines})

@@ -52,6 +52,19 @@ def staged(tmp_path_factory):
     return Tree(root, "usr")
 
 
+def test_the_version_names_the_feature_level(staged, start_broker):
+    """And apt takes it for an upgrade of the packages 0.1.0."""
+    version = staged.run("--version").stdout.split()[1]
+    status = staged.run("cluster", "status", "--json", "--data",
+                        start_broker().dir()).stdout
+    level = re.search(r'"supported_level":(\d+)', status)[1]
+    assert re.fullmatch(rf"0\.{level}\.\d+", version), "see base/version.h"
+    assert f"This is version {version}" in (
+        ROOT / "core/docs/upgrade.md").read_text()
+    subprocess.run(["dpkg", "--compare-versions", f"{version}-20200101.0", "gt",
+                    "0.1.0-20990101.0"], check=True)
+
+
 def test_an_installed_broker_needs_nothing_but_its_tree(staged, start_broker):
     """Its config declares the topic of the tutorial."""
     broker = start_broker(TIDEMARK=str(staged.program))

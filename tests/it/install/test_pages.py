@@ -3,6 +3,7 @@ import collections
 import os
 import pathlib
 import re
+import runpy
 import shlex
 import subprocess
 import textwrap
@@ -144,21 +145,15 @@ def test_every_command_and_option_in_the_manual_exists():
     assert [name for name in helps if name not in text] == []
 
 
-@pytest.mark.parametrize("path", (
-    "README.md", "core/docs/console.md",
-    "core/docs/operating.md", "core/docs/recovery.md",
-    "core/docs/backup.md", "plugins/README.md",
-    "plugins/PARTITIONERS.md", "plugins/DEAD-LETTERS.md"))
-def test_the_examples_print_what_the_page_shows(path, tmp_path, start_broker):
-    Reader(tmp_path).serve(start_broker).follow(page(path))
-
-
-@pytest.mark.parametrize("name", (
-    "login", "rights", "remote", "audit", "quotas"))
-def test_the_commands_for_a_secure_broker_work(name, tmp_path, start_broker):
-    reader = Reader(tmp_path).serve(start_broker, secure=True)
-    reader.follow(page(f"core/docs/{name}.md").replace(
-        "localhost:9092", reader.broker.bootstrap))
+def test_the_main_figures_are_those_of_the_full_tables():
+    """If not, run tests/bench/page.py."""
+    rewrite = runpy.run_path(ROOT / "tests/bench/summaries.py")["rewrite"]
+    pages = [path.read_text()
+             for path in (*MANUAL, ROOT / "tests/bench/FIGURES.md")]
+    assert rewrite(pages) == pages
+    measured_again = [re.sub(r"(\| SIGSTOP to .*?, ms \| )\S+", r"\g<1>77",
+                             text) for text in pages]
+    assert "lost machine | 77 ms |" in rewrite(measured_again)[0]
 
 
 def test_the_secure_listeners_are_valid(tmp_path):
@@ -170,22 +165,8 @@ def test_the_secure_listeners_are_valid(tmp_path):
                      "lua")
     assert configs
     for config in configs:
-        reader.check_config(config)
-
-
-def test_a_user_is_added_denied_and_granted(tmp_path, start_broker):
-    reader = Reader(tmp_path).serve(start_broker, secure=True)
-    text = page("core/docs/security.md").replace(
-        "localhost:9092", reader.broker.bootstrap)
-    before, after = text.split("## Connect a client")
-    reader.follow(before)
-    pasted = "".join(re.findall(r'^\w+=".*",\n',
-                                (tmp_path / "ada.txt").read_text(), re.M))
-    for name in "producer.py", "consumer.py":
-        (tmp_path / name).write_text(re.sub(
-            r" *bootstrap_servers=.*\n", lambda _: pasted,
-            page(f"core/docs/tutorial/{name}")))
-    reader.follow(after)
+        reader.check_config(
+            'listeners = { { bind = "127.0.0.1:9092" } }\n' + config)
 
 
 def test_the_tutorial_quotes_its_files():

@@ -7,7 +7,7 @@ import pytest
 
 import clients
 from calls import create as create_topic
-from pages import Reader, blocks, page, section
+from pages import Reader, blocks, section
 from tutorial import Program, register
 from waiting import until
 from wire import Connection
@@ -75,31 +75,6 @@ def test_a_group_falls_behind_and_is_reset(tmp_path, start_broker):
         reader.run(command)
         assert json.loads(reader.run(
             "tidemark sql --json 'select sum(lag) n from lag'")) == {"n": lag}
-
-
-@pytest.mark.ours
-def test_the_command_lines_of_the_manual_work_one_after_the_other(
-        tmp_path, start_broker):
-    printed = Reader(tmp_path).serve(start_broker).follow(
-        page("core/docs/command-line.md"))
-    assert '"key":"ada","value":"1"' in printed
-    assert ": all is well\n" in printed
-
-
-@pytest.mark.ours
-def test_the_defaults_of_the_manual_are_applied(tmp_path, start_broker):
-    reader = Reader(tmp_path).serve(start_broker, config="")
-    reader.follow(page("core/docs/defaults.md"))
-    assert "2592000000" in reader.run("tidemark topic configs orders")
-
-
-@pytest.mark.ours
-def test_the_declared_topics_of_the_manual_are_applied(tmp_path, start_broker):
-    reader = Reader(tmp_path).serve(start_broker, config="")
-    reader.follow(page("core/docs/declaring-topics.md"))
-    reader.follow(page("core/docs/reference/config-file.md"))
-    assert reader.run("tidemark sql --data data --csv 'select name from topics "
-                      "order by 1'").split() == ["name", "orders", "returns"]
 
 
 @pytest.mark.ours

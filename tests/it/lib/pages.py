@@ -106,7 +106,7 @@ class Reader:
         elif how == "add this at the end":
             text = path.read_text() + body
         else:
-            key = re.fullmatch(r"replace the line for (\w+)", how)[1]
+            key = re.fullmatch(r"replace the line for ([\w.]+)", how)[1]
             text, count = re.subn(rf"^ *{key} = .*\n", lambda _: body,
                                   path.read_text(), flags=re.M)
             assert count == 1, block

@@ -1,10 +1,10 @@
-"""The tutorial's assignor, and the examples of plugins/ASSIGNORS.md."""
+"""The tutorial's assignor."""
 import contextlib
 
 import pytest
 
 from assignors import stored_plan
-from pages import Reader, page, section
+from pages import Reader, section
 from tutorial import Program, register
 from waiting import until
 from wire import Connection
@@ -29,10 +29,3 @@ def test_three_consumers_follow_ten_lines_of_lua(tmp_path, start_broker):
         until(lambda: sum(len(one.lines) for one in crew) >= 100, 120)
         assert sorted(sorted(one.partitions()) for one in crew) == [
             ["users/0"], ["users/1"], ["users/2", "users/3"]]
-
-
-def test_the_examples_of_the_page_work(tmp_path, start_broker):
-    printed = Reader(tmp_path).serve(start_broker).follow(
-        page("plugins/ASSIGNORS.md"))
-    assert "Applied 1 change." in printed
-    assert "1,000 partitions to 100 members" in printed

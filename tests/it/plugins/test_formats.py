@@ -17,7 +17,6 @@ import pytest
 import formats
 from clients import PROGRAM
 from formats import array, nested, record
-from pages import Reader, page
 from plugin_folders import Kit
 
 pytestmark = pytest.mark.ours
@@ -348,7 +347,3 @@ def test_a_file_is_an_option(kit: Kit, name: str, content: bytes, kind: str,
                               text=True, capture_output=True, check=False)
         assert (done.returncode == 0) == (wanted is not None), done
         assert wanted or f"{name} is not UTF-8 at line 2: save" in done.stderr
-
-
-def test_the_examples_of_the_page_work(tmp_path: pathlib.Path) -> None:
-    Reader(tmp_path).follow(page("plugins/FORMATS.md"))

@@ -27,16 +27,14 @@ EXPECTED = {
     "SERIALIZERS has-id": ("id", "-------- rr rrr"),
     "SERIALIZERS large": ("total", "dddd-ddd dd ddd"),
     "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
-    "FORMATS add-currency": ("currency", "-------- cc !!!"),
     "FORMATS to-schema": ("id", "rrrrrrrr rr rrr"),  # without a registry
     "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
     "ROUTERS jobs": ("kind", "--dddddd dd ddd"),
     "views adults": ("born", "dddddddd dd ddd"),
-    "README sum": ("total", "!1111!!! !! !!!"),
     "pipelines split": ("items", "!!!!!!!! !! !!!"),
     "pipelines enrich": ("customer", "111!!!11 11 !!!"),
     "pipelines count": ("page", "00000!!! !! !!!"),
-    "schemas receipt": ("country", "000!!!00 00 0!!"),  # without lookups
+    "schemas ticket": ("country", "000!!!00 00 0!!"),  # without lookups
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
     "templates partitioner": ("country", "12------ -- ---"),

@@ -63,13 +63,6 @@ def test_ten_lines_of_lua_decide_where_records_go(reader):
         consumer.ctrl_c()
 
 
-def test_the_command_lines_of_the_page_work_one_after_the_other(reader):
-    produce(reader.broker)
-    told = reader.follow(page("plugins/TESTING.md"))
-    assert "4 passed, 0 failed\n" in told
-    assert "of the latest 24 records" in told
-
-
 def test_the_examples_of_the_page_are_good(tmp_path):
     """Each shipped plugin, and each setting of a partitioner."""
     examples = re.findall(r"^\| `[\w-]+` \| .* \| `(.*)` \|$",

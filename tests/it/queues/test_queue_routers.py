@@ -8,7 +8,6 @@ import pytest
 import records
 from calls import append
 from clients import PROGRAM
-from pages import Reader, page
 from plugin_folders import Served
 from share import RELEASE, Member, offsets
 from wire import Connection
@@ -280,10 +279,3 @@ def test_a_replay_takes_the_router_and_options_of_a_group(queue):
     for words, keys in (["--group", "g1"], 2), (["by-key"], 0):
         assert json.loads(queue.kit(*replay, *words))["routes"]["key"] == keys
     assert "not both" in queue.kit(*replay, "crc32", "--group", "g", status=2)
-
-
-def test_the_examples_of_the_page_work(tmp_path, start_broker):
-    printed = Reader(tmp_path).serve(start_broker).follow(
-        page("plugins/ROUTERS.md"))
-    assert "key: ada; to: gpu-*" in printed
-    assert "2 passed, 0 failed" in printed

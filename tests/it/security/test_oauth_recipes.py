@@ -53,6 +53,8 @@ def test_the_recipe_works(start_secure, tmp_path, provider):
         assert count == 1, "the broker must not ask the real provider"
         path.write_text(config)
         secure = start_secure(CONFIG=str(path))
+        role = "tidemark/write" if provider == "Cognito" else "writer"
+        secure.run("acl", "allow", f"Role:{role}", "write", "--topic", "orders")
         for change, words in [({}, ALLOWED), *changes]:
             token = key.token("subject", "RS256", **{**good, **change})
             assert words in outcome(secure, token, "orders"), change

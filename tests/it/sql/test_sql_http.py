@@ -456,7 +456,7 @@ def test_the_guide_works_as_printed(tmp_path, start_broker):
     reader.serve(start_broker, re.sub(r":\d{4}", ":0", config).replace(
         "broker1.example", "localhost"))
     port = re.search(r"HTTP at \S+:(\d+)", reader.broker.log())[1]
-    text = text.replace("broker1.example:9644", f"localhost:{port}")
+    text = text.replace("broker1.example:9645", f"localhost:{port}")
     add, allow, as_json, as_csv = re.findall(
         r"^    ((?:tidemark|curl) .*)", text, re.M)
     (tmp_path / "password").write_text(PASSWORD)

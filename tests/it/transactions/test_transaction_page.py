@@ -55,10 +55,10 @@ def test_the_pipeline_bills_each_order_once(tmp_path, start_broker):
             "EndTxn": faults.ended}) as proxy:
         (tmp_path / "billing.py").write_text(
             program.replace("localhost:9092", proxy.bootstrap))
-        calls.create(raw, "orders", 2)
-        calls.create(raw, "invoices")
+        calls.create(raw, "bookings", 2)
+        calls.create(raw, "bills")
         for partition in 0, 1:
-            calls.append(raw, "orders", records.batch([
+            calls.append(raw, "bookings", records.batch([
                 json.dumps({"id": n, "price": n, "quantity": 3}).encode()
                 for n in range(partition, ORDERS, 2)]), partition=partition)
 
@@ -72,15 +72,15 @@ def test_the_pipeline_bills_each_order_once(tmp_path, start_broker):
                 assert faults.worker.wait(100) == -9
             start()
             until(lambda: calls.committed(raw, "billing") == {
-                ("orders", 0): ORDERS // 2, ("orders", 1): ORDERS // 2}, 100)
+                ("bookings", 0): ORDERS // 2, ("bookings", 1): ORDERS // 2}, 100)
         finally:
             faults.worker.kill()
             faults.worker.wait()
-        invoices = map(json.loads, txn.read(raw, "invoices", until=ORDERS))
+        invoices = map(json.loads, txn.read(raw, "bills", until=ORDERS))
         assert sorted((i["order"], i["total"]) for i in invoices) == [
             (n, 3 * n) for n in range(ORDERS)]
         assert "abort" in map(txn.marker, records.batches(
-            calls.fetch(raw, "invoices")["Records"]))
+            calls.fetch(raw, "bills")["Records"]))
 
 
 @pytest.mark.slow
@@ -98,20 +98,20 @@ def test_the_pipeline_skips_no_order_with_the_consumer_protocol(
         def step():
             for partition in 0, 1:
                 order = {"id": len(sent), "price": 1, "quantity": 1}
-                calls.append(raw, "orders", records.batch([
+                calls.append(raw, "bookings", records.batch([
                     json.dumps(order).encode()]), partition=partition)
                 sent.append(order["id"])
             return ready()
         until(step, 100)
 
     with Connection(broker.bootstrap) as raw:
-        calls.create(raw, "orders", 2)
-        calls.create(raw, "invoices")
+        calls.create(raw, "bookings", 2)
+        calls.create(raw, "bills")
         with subprocess.Popen([BUILD / "new/bin/python",
                                tmp_path / "billing.py", "1"]) as worker:
             try:
                 send_until(lambda: calls.committed(raw, "billing"))
-                other = Member(raw, "billing", ["orders"])
+                other = Member(raw, "billing", ["bookings"])
                 send_until(lambda: other.beat().owned)
                 other.leave()
                 send_until(lambda: True)
@@ -119,7 +119,7 @@ def test_the_pipeline_skips_no_order_with_the_consumer_protocol(
                     calls.committed(raw, "billing").values()), 100)
             finally:
                 worker.kill()
-        invoices = map(json.loads, txn.read(raw, "invoices", until=len(sent)))
+        invoices = map(json.loads, txn.read(raw, "bills", until=len(sent)))
         assert sorted(invoice["order"] for invoice in invoices) == sent
 
 
@@ -127,8 +127,8 @@ def test_the_commands_find_and_abort_a_transaction(tmp_path, start_broker):
     reader = Reader(tmp_path).serve(start_broker)
     with Connection(reader.broker.bootstrap) as raw, txn.Producer(
             reader.broker.bootstrap, "billing-1", timeout_ms=600000) as stuck:
-        calls.create(raw, "invoices")
-        stuck.init().send("invoices", b"{}")
+        calls.create(raw, "bills")
+        stuck.init().send("bills", b"{}")
         reader.warning = "An abort discards .*\\n"
         reader.follow(page(PAGE))
         stuck.await_state("CompleteAbort")
