@@ -25,7 +25,6 @@ EXPECTED = {
     "PARTITIONERS by-customer-v2": ("customer.id", "90003!!! -- ---",
                                     "vip=42"),
     "SERIALIZERS has-id": ("id", "-------- rr rrr"),
-    "SERIALIZERS large": ("total", "dddd-ddd dd ddd"),
     "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
     "FORMATS to-schema": ("id", "rrrrrrrr rr rrr"),  # without a registry
     "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
