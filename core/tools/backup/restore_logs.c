@@ -289,7 +289,7 @@ static bool restorer_advance(struct restorer *r)
     if (r->topic != NULL && ++r->index < r->topic->partitions_count) {
         return true;
     }
-    if (r->expired_bytes > 0) {
+    if (r->topic != NULL && r->expired_bytes > 0) {
         restorer_report_expired(r);
     }
     r->expired_bytes = 0;

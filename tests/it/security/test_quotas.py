@@ -203,8 +203,8 @@ def test_commands_show_request_percentage_and_apply_keeps_it(
         exported = run("export")
         assert "-- left out: request_percentage = 12.5" in exported
         assert "client_id =" not in exported
-        apply('{ client_id = "etl", produce = 7 }')
-        assert describe(raw) == {("etl",): {PRODUCE: 7, PERCENT: 12.5}}
+        apply('{ client_id = "etl", produce = 70000 }')
+        assert describe(raw) == {("etl",): {PRODUCE: 70000, PERCENT: 12.5}}
         limit(raw, "etl", **{PERCENT: 20})
         apply("")
         assert describe(raw) == {("etl",): {PERCENT: 20}}

@@ -72,7 +72,7 @@ def test_the_pipeline_bills_each_order_once(tmp_path, start_broker):
                 assert faults.worker.wait(100) == -9
             start()
             until(lambda: calls.committed(raw, "billing") == {
-                ("bookings", 0): ORDERS // 2, ("bookings", 1): ORDERS // 2}, 100)
+                ("bookings", p): ORDERS // 2 for p in (0, 1)}, 100)
         finally:
             faults.worker.kill()
             faults.worker.wait()
