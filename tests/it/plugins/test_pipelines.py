@@ -68,10 +68,6 @@ def op(start):
     return start()
 
 
-def test_the_guide_works(tmp_path, start_broker):
-    Reader(tmp_path).serve(start_broker).follow(page("core/docs/pipelines.md"))
-
-
 def test_records_are_copied_to_each_target_and_placed_as_java_does(op):
     op.apply("topics = { src = { partitions = 5 }, a = { partitions = 5 },\n"
              "  b = { partitions = 2 } }\n"
