@@ -34,10 +34,14 @@
 ---@field value_size integer
 ---Whether there is a value, and it is UTF-8. A registry's prefix before JSON is ignored.
 ---@field value_is_utf8 boolean
+---Its source; only in a processor.
+---@field topic string
 ---The value at a path such as "address.country" or "items.0"; without one all of it. nil and a reason unless the value is JSON, or has a registered schema.
 ---@field json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
 ---The same for the key.
 ---@field key_json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
+---The whole value as JSON text; nil for a tombstone, or with a reason.
+---@field json_text fun(self: tidemark.Record): string?, string?
 ---A field of the Protobuf value; nil and a reason for bad data.
 ---@field protobuf fun(self: tidemark.Record, schema: tidemark.ProtobufSchema, path?: string): any, string?
 ---A field of the Avro value; nil and a reason for bad data.
@@ -86,12 +90,16 @@
 ---@field node_id integer
 ---Counts the changes of plugin and options.
 ---@field generation integer
+---A pipeline's `from`; nil without a pipeline.
+---@field sources string[]?
+---A pipeline's `to`; nil without a pipeline.
+---@field targets string[]?
 ---True in `plugin check` without any options.
 ---@field check boolean?
 
 ---The declaration of an option.
 ---@class tidemark.Option
----string, integer, number, boolean, duration, bytes, enum, pattern, topic, partition, secret, table, json, T[] or map<K,V>.
+---string, integer, number, boolean, duration, bytes, enum, pattern, topic, partition, secret, table, json, strings, T[] or map<K,V>.
 ---@field type string
 ---What it is where nobody sets it.
 ---@field default any
@@ -560,6 +568,8 @@
 ---@field get fun(key: string): any
 ---Stores a string or a JSON value; nil deletes. At the time `due`, the entry is deleted and on_due is called.
 ---@field set fun(key: string, value: any, due?: integer)
+---Whether an entry with this time, or a later one, has been due already.
+---@field is_late fun(due: integer): boolean
 
 ---The plugin library: see plugins/LIBRARY.md.
 ---@class tidemark.tm

@@ -10,7 +10,7 @@ import pytest
 
 import txn
 from backups import restored
-from pages import Reader, page
+from pages import page
 from pipelines import PADDED_SUM, SUM, Operator, is_alive
 from waiting import until
 
