@@ -35,7 +35,7 @@ def test_a_check_names_each_mistake(site):
     cases = {
         "p1 = { to = 'b' }": "needs a source",
         "p2 = { from = 'a', to = {} }": "needs a target",
-        "p3 = { from = { 'a', 'b' }, to = 'b' }": "the limit is 1",
+        "p3 = { from = { 'a', 'a' }, to = 'b' }": 'names "a" twice',
         "p4 = { from = 'a', to = { 'b', 'b' } }": 'names "b" twice',
         "p5 = { from = 'a', to = 5 }": "expected the name of a topic",
         "p6 = { from = 'b', to = 'v' }": "is a view",
