@@ -3,7 +3,7 @@
 
 local manual = {}
 
-local WORDS_MAX = 112000
+local WORDS_MAX = 97000
 local PAGES = "README.md core/docs/*.md core/docs/reference/*.md plugins/*.md"
 
 --- Returns a line with the count, and calls fail() if it is above the limit.

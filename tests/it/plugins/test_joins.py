@@ -204,6 +204,14 @@ def test_a_failure_names_the_source(op):
     assert 'offset 1 of "b-0"' in op.status(state="failing", lag=2)["error"]
 
 
+def test_a_failure_quotes_no_data_if_any_source_has_a_mask(op):
+    op.apply(pipeline("'s'") + """topics.b.serializers = {
+      { 'redact', mask = { 'card' }, on = 'fetch' } }""",
+             s="return { api = 2, on_record = function(r) error(r.key) end }")
+    op.send("b", at(0, "{}", key="secret"))
+    assert "secret" not in op.status(state="failing")["error"]
+
+
 def test_a_source_can_be_added_and_moved(op):
     op.apply(pipeline("nil", "'a'"))
     op.send("a", "a1")

@@ -42,6 +42,9 @@ QUEUE = ("groups = { q = { queue = "
 # The config, and the path to the topic that shows the card.
 LEAKS = {
     "exempt copy": (EXEMPT + COPY, "orders -> pipeline p -> out"),
+    "second source": (
+        EXEMPT + COPY + "topics.a = {} pipelines.p.from = { 'a', 'orders' }",
+        "orders -> pipeline p -> out"),
     "another field is masked": (
         EXEMPT + COPY + "topics.out.serializers = "
         "{ { 'redact', mask = { 'id' } } }", "orders -> pipeline p -> out"),
@@ -174,6 +177,9 @@ def test_the_source_of_a_masked_copy_is_named(shop):
     assert announcements(shop.declare(config + "allow 'o*'").plan()) == [
         ("User:ana", "its source")]
     assert "warning:" not in shop.declare(config + "allow 'orders'").plan()
+    config += "topics.z = {} pipelines.p.from = { 'z', 'orders' }\n"
+    assert announcements(shop.declare(config + "allow 'o*'").plan()) == [
+        ("User:ana", "its source")]
 
 
 def test_roles_denials_and_the_mode_open_paths_too(shop):
