@@ -53,10 +53,10 @@ end
 ---@param packed string
 local function emit_unmatched(packed)
   local json, at = unpack("<s4", packed)
-  local key, value, headers = nil, json, {}
-  key, at = unpack_text(packed, at)
-  if at > #packed then return end
-  local timestamp, form, after = unpack("<jc1", packed, at)
+  local key, rest = unpack_text(packed, at)
+  if rest > #packed then return end
+  local timestamp, form, after = unpack("<jc1", packed, rest)
+  local value, headers = json, {}
   if form == "v" then value, after = unpack_text(packed, after) end
   while after <= #packed do
     local header = {}

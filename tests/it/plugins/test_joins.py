@@ -117,7 +117,7 @@ def test_records_come_in_the_order_of_their_timestamps(op):
 @pytest.mark.slow(cover="shift")
 @pytest.mark.parametrize("is_stray", [
     lambda i: i == 10, lambda i: i % 10 == 3], ids=["one", "a tenth"])
-@pytest.mark.parametrize("shift", [23 * HOUR, 24 * HOUR + HOUR // 2, -99 * HOUR])
+@pytest.mark.parametrize("shift", [23 * HOUR, 49 * HOUR // 2, -99 * HOUR])
 def test_stray_timestamps_hold_up_nothing(op, is_stray, shift):
     op.apply(TOPICS)
     op.send("a", *(at(i * 100 + shift, key="stray") if is_stray(i)
@@ -210,6 +210,24 @@ def test_a_failure_quotes_no_data_if_any_source_has_a_mask(op):
              s="return { api = 2, on_record = function(r) error(r.key) end }")
     op.send("b", at(0, "{}", key="secret"))
     assert "secret" not in op.status(state="failing")["error"]
+
+
+def test_fetched_records_are_not_lost_work_when_they_are_deleted(op):
+    op.apply(TOPICS)
+    op.send("b", *(at(i, "x" * 2000) for i in range(3000)))
+    op.apply(pipeline("'s'"), s="""return { api = 2, on_record = function()
+      for _ = 1, 200000 do end
+      tm.emit { value = "1" } end }""")
+    pid = op.pid()
+    op.read("out", 1)
+    os.kill(pid, signal.SIGSTOP)
+    op.run("topic", "trim", "b", "--before", 2990, "--yes")
+    os.kill(pid, signal.SIGCONT)
+    row = op.status(lag=0)
+    assert row["records"] + row["missed"] == 3000
+    assert row["missed"] > 0
+    assert op.rows("sql", "select first_offset, end_offset from losses") == [
+        {"first_offset": 2990 - row["missed"], "end_offset": 2990}]
 
 
 def test_a_source_can_be_added_and_moved(op):
