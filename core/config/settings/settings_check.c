@@ -5,9 +5,9 @@
 #include "config/settings/settings_private.h"
 #include "base/units.h"
 #include "base/must.h"
+#include "base/synonym.h"
 #include "plugin/lua/lookalike.h"
 #include <inttypes.h>
-#include <strings.h>
 
 static void settings_put(const struct setting *setting, void *base,
                          int64_t number)
@@ -250,8 +250,7 @@ static bool settings_store_word(struct settings_work *work,
         bool bare =
             strcmp(words[i], "true") == 0 || strcmp(words[i], "false") == 0;
 
-        if (text.len == strlen(words[i]) &&
-            strncasecmp(text.ptr, words[i], text.len) == 0) {
+        if (synonym_means(text, words[i])) {
             settings_put(setting, base, i);
             return true;
         }

@@ -6,6 +6,7 @@
  *   groups = { ["billing*"] = { assignor = "lag-aware" } } */
 #include "config/settings/settings_fields.h"
 
+#include "base/synonym.h"
 #include "base/units.h"
 #include "cluster/controller/plugin_attach_core.h"
 #include "metadata/model/queue_settings_core.h"
@@ -344,14 +345,15 @@ static struct str lineups_queue_value(struct lineups_taken *l, int at,
     int64_t n = 0;
 
     if (at == QUEUE_FIELD_START && !units_duration(text, &n)) {
-        if (!str_eq(text, STR_LIT("latest")) &&
-            !str_eq(text, STR_LIT("earliest"))) {
+        bool is_latest = synonym_means(text, "latest");
+
+        if (!is_latest && !synonym_means(text, "earliest")) {
             complaint_add(complaints, given->value->place, given->path,
                           "expected \"latest\", \"earliest\" or a duration "
                           "such as \"1h\", got %s",
                           value_show(arena, given->value).ptr);
         }
-        return arena_printf(arena, "\"%.*s\"", STR_ARG(text));
+        return str_of(is_latest ? "\"latest\"" : "\"earliest\"");
     }
     field.type = at <= QUEUE_FIELD_BACKOFF ? SETTING_DURATION : field.type;
     field.initial = NULL;

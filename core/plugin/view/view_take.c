@@ -4,6 +4,7 @@
 #include "plugin/view/view_take.h"
 
 #include "base/map.h"
+#include "base/synonym.h"
 #include "metadata/model/topic_config_core.h"
 #include "plugin/lua/lookalike.h"
 #include "plugin/view/condition_take.h"
@@ -62,11 +63,11 @@ static bool view_take_choice(const struct given *given, const char *first,
     struct str word =
         given->value->kind == VALUE_TEXT ? given->value->text : STR_NULL;
 
-    if (!str_eq(word, str_of(first)) && !str_eq(word, str_of(second))) {
+    if (!synonym_means(word, first) && !synonym_means(word, second)) {
         given_refuse(given, "expected \"%s\" or \"%s\", not %s", first, second,
                      given_show(given));
     }
-    return str_eq(word, str_of(second));
+    return synonym_means(word, second);
 }
 
 static void view_take_where(const struct given *given, struct where *out)

@@ -11,6 +11,7 @@
  * like offsets; a number of 13 digits is a time unless a log is so long. */
 #include "base/date.h"
 #include "base/map.h"
+#include "base/synonym.h"
 #include "base/units.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
@@ -24,22 +25,17 @@ enum { PLACE_KNOWN_MS = 2000 };
 enum err place_parse(const char *text, int64_t now_ms, struct place *out,
                      struct why *why)
 {
-    static const struct {
-        const char *word;
-        int64_t number;
-    } words[] = {{"first", PLACE_FIRST},
-                 {"earliest", PLACE_FIRST},
-                 {"end", PLACE_END},
-                 {"latest", PLACE_END}};
     struct date date;
     int64_t ms;
 
     *out = (struct place){.kind = PLACE_TIME};
-    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
-        if (strcmp(text, words[i].word) == 0) {
-            out->number = words[i].number;
-            return ERR_NONE;
-        }
+    if (synonym_means(str_of(text), "first")) {
+        out->number = PLACE_FIRST;
+        return ERR_NONE;
+    }
+    if (synonym_means(str_of(text), "end")) {
+        out->number = PLACE_END;
+        return ERR_NONE;
     }
     if (text[0] == '-' && str_to_i64(str_of(text + 1), &out->number) &&
         out->number >= 0) {

@@ -413,7 +413,7 @@ static void produce_options(struct cli *cli, struct sender_options *options)
                    "zstd, got \"%s\"",
                    codec);
     }
-    if (acks != NULL && strcmp(acks, "all") != 0) {
+    if (acks != NULL && strcmp(acks, "all") != 0 && strcmp(acks, "-1") != 0) {
         if (strcmp(acks, "0") != 0 && strcmp(acks, "1") != 0) {
             cli_misuse(cli, "--acks: expected 0, 1 or all, got \"%s\"", acks);
         }
