@@ -288,6 +288,24 @@ static void listener_add_secure_default(struct settings *out)
     listener->name = settings_listener_protocol(listener);
 }
 
+/* A registry of --set takes its place. */
+static void listener_add_free_registry(struct settings *out)
+{
+    for (size_t i = 0; i < out->listener_count; i++) {
+        if (out->listeners[i].is_registry) {
+            return;
+        }
+    }
+    if (out->listener_count < SETTINGS_LISTENERS_MAX) {
+        out->listeners[out->listener_count++] =
+            (struct settings_listener){.name = "REGISTRY",
+                                       .bind_host = listener_hosts[0],
+                                       .loopback = true,
+                                       .is_http = true,
+                                       .is_registry = true};
+    }
+}
+
 void settings_check_listeners(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -295,7 +313,7 @@ void settings_check_listeners(struct settings_work *work)
 
     out->listener_count = work->listener_count;
     out->listeners = arena_array(
-        &out->arena, out->listener_count + ARRAY_COUNT(listener_hosts),
+        &out->arena, out->listener_count + ARRAY_COUNT(listener_hosts) + 1,
         sizeof(*out->listeners));
     for (size_t i = 0; i < out->listener_count; i++) {
         listener_check(work, i, &out->listeners[i]);
@@ -306,6 +324,9 @@ void settings_check_listeners(struct settings_work *work)
         listener_add_secure_default(out);
     } else if (!has_kafka) {
         listener_add_defaults(out);
+    }
+    if (work->keeps_registry) {
+        listener_add_free_registry(out);
     }
 }
 

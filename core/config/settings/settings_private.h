@@ -222,6 +222,7 @@ struct settings_work {
     struct setting_config_given *configs; /* defaults.config */
     struct listener_given listeners[SETTINGS_LISTENERS_MAX];
     size_t listener_count;
+    bool keeps_registry; /* --temporary has dropped the registry's listener */
     struct topic_given *topics;
     size_t topic_count;
     bool has_security;               /* the file has that table */

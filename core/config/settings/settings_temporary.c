@@ -1,8 +1,27 @@
 /* settings_temporary.c - the settings of `serve --temporary`.
  *
  * Tests often use the config of production for its topics and plugins. Their
- * broker must not take its ports, join its cluster or run its mirrors. */
+ * broker must not take its ports, join its cluster or run its mirrors. It keeps
+ * the schema registry, on a free port. */
 #include "config/settings/settings_take.h"
+
+#include "base/synonym.h"
+
+static bool settings_declares_registry(const struct settings_work *work)
+{
+    for (size_t i = 0; i < work->listener_count; i++) {
+        const struct value *value =
+            work->listeners[i].fields[LISTENER_REGISTRY].value;
+
+        if (value != NULL && (value->kind == VALUE_BOOL
+                                  ? value->flag
+                                  : value->kind == VALUE_TEXT &&
+                                        synonym_means(value->text, "true"))) {
+            return true;
+        }
+    }
+    return false;
+}
 
 void settings_take_temporary(struct settings_work *work)
 {
@@ -17,11 +36,14 @@ void settings_take_temporary(struct settings_work *work)
         }
     }
     if (has_ignored) {
-        complaint_add(&work->warnings,
-                      (struct value_place){work->input->config_path, 0}, NULL,
-                      "a temporary broker ignores the tables listeners and "
-                      "cluster; --set still changes them. It runs no mirrors");
+        complaint_add(
+            &work->warnings, (struct value_place){work->input->config_path, 0},
+            NULL,
+            "a temporary broker ignores the tables listeners and "
+            "cluster; --set still changes them. It runs no mirrors, and "
+            "serves a declared registry on a free port");
     }
+    work->keeps_registry = settings_declares_registry(work);
     memset(work->listeners, 0, sizeof(work->listeners));
     work->listener_count = 0;
     work->out->is_temporary = true;

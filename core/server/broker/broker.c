@@ -87,6 +87,23 @@ static void broker_load_libraries(struct env_timer *timer)
     env_work(loop_env(loops_at(server->loops, 0)), work);
 }
 
+/* The second line that a temporary broker prints, if it has a registry. */
+static void broker_tell_registry(const struct server *server)
+{
+    for (size_t i = 0; i < server->settings->listener_count; i++) {
+        const struct settings_listener *it = &server->settings->listeners[i];
+
+        if (it->is_registry) {
+            bool is_v6 = strchr(it->bind_host, ':') != NULL;
+
+            printf(is_v6 ? "%s://[%s]:%u\n" : "%s://%s:%u\n",
+                   it->tls == NULL ? "http" : "https", it->bind_host,
+                   server->ports[i]);
+            return;
+        }
+    }
+}
+
 /* Tells people and the service manager that clients are served. */
 static void broker_tell_ready(const struct server *server)
 {
@@ -101,6 +118,7 @@ static void broker_tell_ready(const struct server *server)
 
     if (server->input->is_temporary) {
         printf("%.*s\n", (int)strcspn(addresses.ptr, " "), addresses.ptr);
+        broker_tell_registry(server);
     }
     if (pages.len > 0) {
         addresses =

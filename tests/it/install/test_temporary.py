@@ -3,6 +3,7 @@ import concurrent.futures
 import os
 import signal
 import subprocess
+import urllib.request
 
 import pytest
 
@@ -103,6 +104,21 @@ def test_it_never_takes_the_ports_data_or_cluster_of_a_config(serve, base):
                                 base.parent / "config.lua")
     run(address, "produce", "orders", "hello")
     assert not (base.parent / "real").exists()
+
+
+def test_it_serves_the_registry_of_a_config_on_a_free_port(serve, base):
+    (base.parent / "config.lua").write_text("""
+        listeners = { { bind = "127.0.0.1:1", http = true, registry = true } }
+        topics = { a = { serializers = { "schema" } } }""")
+    process, address = serve()
+    url = process.stdout.readline().strip()
+    assert url.startswith("http://127.0.0.1:") and not url.endswith(":1")
+    with urllib.request.urlopen(f"{url}/subjects", timeout=60) as answer:
+        assert answer.read() == b"[]"
+    config = base.parent / "config.lua"
+    config.write_text(config.read_text().replace("{ a =", "{ b ="))
+    plan = run(address, "apply", "--yes", "--config", config)
+    assert "b serializers" in plan and "listener" not in plan
 
 
 @pytest.mark.parametrize("options", (("--data", "mine"),

@@ -46,7 +46,7 @@ def test_the_guide_and_the_tests_of_a_user(tmp_path):
         (tmp_path / code.split()[1]).write_text(code)
     shutil.copy(pathlib.Path(__file__).parent / "wheel_user/cases.py",
                 tmp_path / "test_cases.py")
-    assert " 10 passed" in run(tmp_path, sys.executable, "-m", "pytest",
+    assert " 16 passed" in run(tmp_path, sys.executable, "-m", "pytest",
                                "--timeout=120", "--strict-markers")
     assert run(tmp_path, sys.executable, "shared.py").startswith("127.0.0.1:")
     assert list(tmp_path.glob("tidemark-*")) == []

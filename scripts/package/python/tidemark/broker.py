@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
+import re
 import socket
 import subprocess
 import tempfile
@@ -11,10 +13,12 @@ import warnings
 from collections.abc import Mapping
 from pathlib import Path
 
+from . import drain
 from .process import PROGRAM, WAIT_SECONDS, Error, Process
 from .row import Row
 
 BROKERS_MAX = 64
+CLIENTS = ("kafka-python", "librdkafka", "java")
 
 
 def as_options(settings: Mapping[str, object]) -> list[str]:
@@ -28,18 +32,25 @@ def as_options(settings: Mapping[str, object]) -> list[str]:
     return options
 
 
+def count_listeners(settings: Mapping[str, object]) -> int:
+    found = (re.match(r"listeners\.(\d+)\.", name) for name in settings)
+    return max((int(one[1]) for one in found if one), default=1)
+
+
 class Broker:
     """Runs brokers on free ports of 127.0.0.1 within a `with` block.
 
     brokers: how many; their ids count from 1.
     config: a config.lua, whose listeners, cluster and data folder are ignored.
     settings: as for --set, such as {"defaults.partitions": 3}.
+    secure: clients need TLS, a login and rights; see login().
 
     The brokers and their data go away even if this process is killed."""
 
     def __init__(self, brokers: int = 1, *,
                  config: str | os.PathLike[str] | None = None,
-                 settings: Mapping[str, object] | None = None) -> None:
+                 settings: Mapping[str, object] | None = None,
+                 secure: bool = False) -> None:
         if brokers not in range(1, BROKERS_MAX + 1):
             raise ValueError(f"brokers must be a number from 1 to "
                              f"{BROKERS_MAX}, got {brokers!r}")
@@ -50,7 +61,10 @@ class Broker:
         self._ids = range(1, brokers + 1)
         self._config = config and os.path.abspath(config)
         self._settings = dict(settings or {})
+        self._secure = secure
+        self._logins: dict[str, dict[str, dict[str, str]]] = {}
         self._addresses: dict[int, str] = {}
+        self._registries: dict[int, str] = {}
         self._processes: dict[int, Process] = {}
         self._last_log = ""
         self._cleanup = contextlib.ExitStack()
@@ -69,12 +83,19 @@ class Broker:
         with self._cleanup:
             self._last_log = self.log
             self._processes = {}
+            self._logins.clear()
 
     @property
     def bootstrap_servers(self) -> str:
         """HOST:PORT of each broker, with commas between them."""
         self._find(1)
         return ",".join(self._addresses.values())
+
+    @property
+    def registry_url(self) -> str:
+        """The schema registry of the first broker that runs."""
+        running = (n for n in self._ids if self._find(n).is_running)
+        return f"http://{self._registries[next(running, 1)]}"
 
     @property
     def log(self) -> str:
@@ -90,15 +111,32 @@ class Broker:
 
     def apply(self, path: str | os.PathLike[str]) -> str:
         """Applies a config.lua with its plugins; returns the printed plan."""
+        self._logins.clear()  # it restores the passwords that the file declares
         return self.run("apply", "--yes", "--config", path)
 
     def sql(self, query: str) -> list[Row]:
         """The rows of a query. A value that is not text comes as bytes."""
-        done = self._run(["sql", "--json", "--", query], "")
-        if done.stderr:
-            warnings.warn(done.stderr.decode(errors="replace"), stacklevel=2)
-        return [Row.parse(line.decode(), query)
-                for line in done.stdout.splitlines()]
+        return self._query(query, warns=True)
+
+    def login(self, user: str, client: str = "kafka-python") -> dict[str, str]:
+        """A client's settings for this user, who is added if necessary. client:
+        also "librdkafka" (confluent-kafka) or "java"."""
+        if not self._secure:
+            raise Error("this broker has no logins: give it secure=True")
+        if client not in CLIENTS:
+            raise ValueError(f"client must be one of {CLIENTS}, got {client!r}")
+        if user not in self._logins:
+            exists = (user,) in self._query("select name from users")
+            verb = ["passwd", "--keep-old", "1d"] if exists else ["add"]
+            answer = self.run("user", *verb, "--json", "--", user)
+            self._logins[user] = json.loads(answer)["settings"]
+        return dict(self._logins[user][client])
+
+    def drain(self, timeout: float = WAIT_SECONDS) -> None:
+        """Waits until all pipelines have handled their input, and consumers can
+        read the output. It does not wait for paused pipelines, timers, queues
+        or consumer groups. Raises Error if a pipeline is failing."""
+        drain.wait(self._query, timeout)
 
     def kill(self, broker_id: int = 1) -> None:
         """Ends a broker with SIGKILL. Its data and its port stay. If a majority
@@ -116,6 +154,13 @@ class Broker:
         self._find(broker_id).start()
         if self._has_majority():
             self._wait_until_ready()
+
+    def _query(self, query: str, warns: bool = False) -> list[Row]:
+        done = self._run(["sql", "--json", "--", query], "")
+        if warns and done.stderr:
+            warnings.warn(done.stderr.decode(errors="replace"), stacklevel=3)
+        return [Row.parse(line.decode(), query)
+                for line in done.stdout.splitlines()]
 
     def _has_majority(self) -> bool:
         return 2 * len(self._running()) > len(self._ids)
@@ -172,6 +217,9 @@ class Broker:
         (folder / "config.lua").touch()
         options = ["--config", self._config or f"{folder}/config.lua",
                    *as_options(self._settings)]
+        if self._secure:
+            options.append("--secure")
+        registry = f"listeners.{count_listeners(self._settings) + 1}"
         if len(self._ids) > 1:
             (folder / "secret").write_text(os.urandom(32).hex())
             options += as_options({
@@ -179,8 +227,12 @@ class Broker:
                 "cluster.secret": f"file:{folder}/secret"})
         for number in self._ids:
             self._addresses[number] = self._reserve_address()
+            self._registries[number] = self._reserve_address()
             own = as_options({"node.id": number,
-                              "listeners.1.bind": self._addresses[number]})
+                              "listeners.1.bind": self._addresses[number],
+                              f"{registry}.bind": self._registries[number],
+                              f"{registry}.http": True,
+                              f"{registry}.registry": True})
             process = Process(folder / str(number), options + own, pipe_fd)
             self._processes[number] = process
             self._cleanup.callback(process.kill)

@@ -8,8 +8,9 @@ from .broker import Broker
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "tidemark(brokers=1, config=None, settings=None): the "
-        "arguments of tidemark.Broker for the fixture `tidemark`")
+        "markers", "tidemark(brokers=1, config=None, settings=None, "
+        "secure=False): the arguments of tidemark.Broker for the fixture "
+        "`tidemark`")
 
 
 def start(request: pytest.FixtureRequest) -> Iterator[Broker]:
