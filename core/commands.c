@@ -1,10 +1,12 @@
 /* commands.c - the table of `tidemark topic`, `group`, `produce`, `consume`,
- * `plan`, `apply` and `sql`. Help, man page and completions are made from it.
+ * `plan`, `apply`, `sql` and the short lists. Help, man page and completions
+ * are made from it.
  *
  * A new verb needs a file, a row here and a declaration in cli_private.h. */
 #include "tools/cli/cli.h"
 #include "tools/cli/cli_options.h"
 #include "tools/cli/cli_private.h"
+#include "tools/sql/list_verb.h"
 
 static const struct args_option cli_create_options[] = {
     {"partitions", "N", "the number of partitions (default: the broker's)"},
@@ -28,6 +30,8 @@ static const struct args_option cli_describe_options[] = {
     CLI_JSON,
     CLI_SERVER,
 };
+
+static const struct args_option cli_query_options[] = {CLI_JSON, CLI_DATA};
 
 static const struct args_option cli_alter_options[] = {
     {"config", "KEY=VALUE",
@@ -280,8 +284,11 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_delete_options),
      .run = topic_verb_delete},
     {.name = "group list",
-     .about = "Lists the consumer groups with their members and lag. PROTOCOL "
-              "is\nthe `group.protocol` of their clients: classic or consumer.",
+     .about =
+         "Lists the consumer groups with their members and lag. TYPE is "
+         "classic,\nconsumer or share, as in SQL and --json. In a pipe or a "
+         "file, that column\nhas the title PROTOCOL, and PROTOCOL_TYPE has the "
+         "title TYPE.",
      .example = "tidemark group list",
      OPTIONS(cli_describe_options),
      .run = group_verb_list},
@@ -333,6 +340,31 @@ static const struct args_command cli_table[] = {
      .example = "tidemark group delete billing",
      OPTIONS(cli_group_delete_options),
      .run = group_verb_delete},
+    {.name = "queue list",
+     .about = "Lists the queues with their workers and backlog. It has a row "
+              "for each share\ngroup and topic. BACKLOG counts the unfinished "
+              "jobs; HELD, DELAYED and BLOCKED\nare parts of it.",
+     .example = "tidemark queue list",
+     OPTIONS(cli_query_options),
+     .run = list_verb_queues},
+    {.name = "view list",
+     .about = "Lists the views with their sources and conditions. `tidemark "
+              "plugin list` has\ntheir serializers.",
+     .example = "tidemark view list",
+     OPTIONS(cli_query_options),
+     .run = list_verb_views},
+    {.name = "pipeline list",
+     .about = "Lists the pipelines with their state, lag and errors. It needs "
+              "alter on the\ncluster.",
+     .example = "tidemark pipeline list",
+     OPTIONS(cli_query_options),
+     .run = list_verb_pipelines},
+    {.name = "broker list",
+     .about = "Lists the brokers with their addresses. `tidemark cluster "
+              "status` has their\nproblems.",
+     .example = "tidemark broker list",
+     OPTIONS(cli_query_options),
+     .run = list_verb_brokers},
     {.name = "produce",
      .operands = "TOPIC [VALUE...]",
      .operands_min = 1,

@@ -386,7 +386,8 @@ from (
             where g.protocol_type in ('consumer', 'share')) r
         where not exists (
             select 1 from main.offsets o where o.group_id = r.group_id
-                and o.topic = r.topic and o.partition = r.partition)));
+                and o.topic = r.topic and o.partition = r.partition))
+    where not live_has_left(group_id, topic));
 
 -- A group may only have commits, or be in its first rebalance. Below feature
 -- level 8 the stored table lacks the last three columns, and the inner queries

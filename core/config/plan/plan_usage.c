@@ -10,6 +10,7 @@
 #include "config/plan/policy_loss_core.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
+#include "metadata/state/readers_core.h"
 #include "base/memtext.h"
 
 struct usage {
@@ -347,7 +348,8 @@ static void usage_add_reader(struct usage *usage, const struct topic *topic,
                        topic_is_view(topic) ? topic->view_of : topic->name);
     struct look_reader *reader;
 
-    if (used == NULL || !usage_loses_records(used)) {
+    if (used == NULL || !usage_loses_records(used) ||
+        readers_has_left(&usage->look->state, group_id, topic)) {
         return;
     }
     reader = ARENA_NEW(&usage->arena, struct look_reader);

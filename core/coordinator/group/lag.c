@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "coordinator/consumer/embedded_core.h"
 #include "metadata/model/stored_queue_core.h"
+#include "metadata/state/readers_core.h"
 #include "security/acl/principal_core.h"
 #include "plugin/view/view_skips.h"
 #include <stdlib.h>
@@ -297,7 +298,9 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
     if (p.offset != NULL && offset_is_expired(p.offset, wall_ms)) {
         p.offset = NULL;
     }
-    if (p.offset == NULL && !place->is_read) {
+    if ((p.offset == NULL && !place->is_read) ||
+        (p.topic != NULL &&
+         readers_has_left(state, walk->group_ids[walk->at - 1], p.topic))) {
         p.topic = NULL;
     }
     if (p.replica != NULL && !replica_leads(p.replica)) {

@@ -4,9 +4,9 @@
  * A group reads the partitions in which it has committed an offset, and those
  * that its last complete rebalance assigned. Members subscribe to whole topics,
  * so a group that has ever had one also reads the other partitions of the
- * topics in which it has committed. Every broker knows all this. Only the
- * partitions that this broker leads have numbers here, so the numbers of all
- * brokers add up.
+ * topics in which it has committed. A pipeline's group reads only that
+ * pipeline's sources. Every broker knows all this. Only the partitions that
+ * this broker leads have numbers here, so the numbers of all brokers add up.
  *
  * The walk is left and taken up again in later turns of the control loop.
  * Groups and partitions that come meanwhile may be missing. */

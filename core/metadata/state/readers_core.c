@@ -147,6 +147,19 @@ int64_t readers_position(const struct state *state,
     return stored_queue_unfinished(offset, start).first;
 }
 
+bool readers_has_left(const struct state *state, struct str group_id,
+                      const struct topic *topic)
+{
+    struct str name = pipeline_of_group(group_id);
+    const struct pipeline *pipeline;
+
+    if (str_is_null(name)) {
+        return false;
+    }
+    pipeline = pipelines_find(state->topics.pipelines, name);
+    return pipeline == NULL || !str_eq(pipeline->from, topic->name);
+}
+
 const char *readers_name(struct arena *arena, struct str group_id)
 {
     struct str pipeline = pipeline_of_group(group_id);

@@ -206,6 +206,10 @@ const struct admin_verb admin_live_verbs[] = {
      "\"group\": a text, all groups without it.",
      live_rates, ADMIN_REACHABLE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.left_offsets",
+     "Lists the topics in which the group of a pipeline has offsets, although "
+     "no pipeline reads them.",
+     live_left_offsets, ADMIN_HERE, ADMIN_PER_ITEM},
     {"live.producers",
      "Lists the idempotent producers that partitions remember; \"topic\": as "
      "for live.partitions.",

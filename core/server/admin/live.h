@@ -35,7 +35,8 @@ bool live_certificate(const struct admin_options *options, size_t listener,
 /* The verbs, each in the file of its name. */
 void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
-void live_rates(struct admin_call *call); /* live_members.c */
+void live_rates(struct admin_call *call);        /* live_members.c */
+void live_left_offsets(struct admin_call *call); /* the same */
 void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);

@@ -1,9 +1,10 @@
-/* live_members.c - the verbs live.members and live.rates. */
+/* live_members.c - the verbs live.members, live.rates and live.left_offsets. */
 #include "server/admin/live.h"
 
 #include "coordinator/group/assigned.h"
 #include "coordinator/group/lag.h"
 #include "coordinator/group/member_walk.h"
+#include "metadata/state/readers_core.h"
 
 #include <math.h>
 
@@ -108,4 +109,34 @@ void live_rates(struct admin_call *call)
     lag_walk_begin(walk, admin_text(call, "group"), &call->arena);
     call->own = walk;
     admin_rows(call, live_rates_row, live_rates_end);
+}
+
+static bool live_may_describe(const struct admin_call *call,
+                              enum acl_resource type, struct str name)
+{
+    return admin_allows(call, (struct access){ACL_DESCRIBE, type, name});
+}
+
+void live_left_offsets(struct admin_call *call)
+{
+    const struct state *state = controller_state(call->options->controller);
+    const struct offsets_group *group;
+
+    for (size_t at = 0; offsets_next(&state->offsets, &at, &group);) {
+        struct str id = str_sub(group->group_id, group->group_id_bytes);
+
+        for (int32_t i = 0;
+             !str_is_null(pipeline_of_group(id)) && i < group->count; i++) {
+            const struct topic *topic =
+                topics_find_id(&state->topics, group->topics[i].topic_id);
+
+            if (readers_has_left(state, id, topic) &&
+                live_may_describe(call, ACL_GROUP, id) &&
+                live_may_describe(call, ACL_TOPIC, topic->name)) {
+                ADMIN_ROW(call, JSON_TEXT("group_id", id),
+                          JSON_TEXT("topic", topic->name));
+            }
+        }
+    }
+    admin_done(call);
 }

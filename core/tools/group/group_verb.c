@@ -5,12 +5,15 @@
 #include "base/jsonwrite.h"
 #include "base/map.h"
 #include "tools/cli/cli_private.h"
+#include "tools/cli/help.h"
 #include "tools/cli/print.h"
 #include "tools/client/group_state.h"
 #include "wire/list_groups.h"
 #include "tools/cli/empty_list.h"
+#include "tools/group/group_left.h"
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* So many groups go into one request, which keeps its answer small. */
 enum { GROUP_BATCH_MAX = 500 };
@@ -35,6 +38,7 @@ struct group_list {
     size_t count;
     bool checks_markers; /* only the table has a note about them */
     bool has_markers;    /* the lag of some group counts transaction markers */
+    struct group_left left;
 };
 
 static int group_verb_compare(const void *a, const void *b)
@@ -146,6 +150,11 @@ static enum err group_verb_sum_batch(struct client *client,
         queries[i].name = rows[i].listed.group_id;
     }
     group_state_ask_many(client, queries, count, topics, &arena);
+    for (size_t i = 0; i < count; i++) {
+        if (!queries[i].err) {
+            (void)group_left_mark(&list->left, &queries[i].state);
+        }
+    }
     if (list->checks_markers && !list->has_markers) {
         list->has_markers =
             group_state_counts_markers(client, queries, count, topics, &arena);
@@ -161,6 +170,7 @@ static enum err group_verb_sum_batch(struct client *client,
                                       &it->state, why);
         }
         if (!it->err) {
+            (void)group_left_mark(&list->left, &it->state);
             rows[i].members = it->state.group->members_count;
             rows[i].lag = group_state_lag(&it->state);
         }
@@ -223,6 +233,11 @@ static void group_verb_list_table(const struct group_list *list,
         .titles = {"GROUP", "STATE", "TYPE", "MEMBERS", "LAG", "PROTOCOL"},
         .columns = 6};
 
+    /* People get the titles of SQL; scripts may rely on the others. */
+    if (isatty(STDOUT_FILENO)) {
+        table.titles[2] = "PROTOCOL_TYPE";
+        table.titles[5] = "TYPE";
+    }
     for (size_t i = 0; i < list->count; i++) {
         const struct group_row *row = &list->groups[i];
         struct str cells[] = {row->listed.group_id,
@@ -243,8 +258,9 @@ static void group_verb_list_table(const struct group_list *list,
 
 int group_verb_list(const struct args *args)
 {
-    struct group_list list = {.checks_markers = !args_has(args, "json")};
     struct cli cli = {.args = args};
+    struct group_list list = {.checks_markers = !args_has(args, "json"),
+                              .left.cli = &cli};
 
     if (cli_open_client(&cli) &&
         cli_check(&cli,
@@ -599,9 +615,22 @@ static void group_verb_table(const struct group_state *state,
     }
 }
 
+/* topic: of group_left_mark(). */
+static void group_verb_explain_left(struct str group, struct str topic)
+{
+    if (!str_is_null(topic)) {
+        printf("no pipeline of this name reads \"%.*s\" now, so these offsets "
+               "have no lag; `tidemark group delete ",
+               STR_ARG(topic));
+        help_print_word(group);
+        printf(" --topic %.*s` removes them\n", STR_ARG(topic));
+    }
+}
+
 int group_verb_describe(const struct args *args)
 {
     struct cli cli = {.args = args};
+    struct group_left left = {.cli = &cli};
 
     if (!cli_open_client(&cli)) {
         return cli_end(&cli);
@@ -613,6 +642,7 @@ int group_verb_describe(const struct args *args)
         struct group_topics topics = {0};
         enum err err = group_state_ask(cli.client, name, &topics, &arena,
                                        &state, &cli.why);
+        struct str left_topic = err ? STR_NULL : group_left_mark(&left, &state);
 
         if (err == ERR_GROUP_ID_NOT_FOUND) {
             group_verb_unknown(cli.client, name, &cli.why);
@@ -623,6 +653,7 @@ int group_verb_describe(const struct args *args)
             group_verb_json(&state);
         } else {
             group_verb_table(&state, &arena);
+            group_verb_explain_left(name, left_topic);
             if (group_state_counts_markers(
                     cli.client, &(struct group_query){.state = state}, 1,
                     &topics, &arena)) {

@@ -2,6 +2,7 @@
 #include "tools/mirror/mirror_commands.h"
 
 #include "tools/cli/cli_options.h"
+#include "tools/sql/list_verb.h"
 
 static const struct args_option mirror_status_options[] = {CLI_JSON, CLI_DATA};
 
@@ -12,6 +13,11 @@ static const struct args_option mirror_promote_options[] = {
 };
 
 static const struct args_command mirror_table[] = {
+    {.name = "mirror list",
+     .about = "Lists the mirrors, and counts their topics by state.",
+     .example = "tidemark mirror list",
+     OPTIONS(mirror_status_options),
+     .run = list_verb_mirrors},
     {.name = "mirror status",
      .operands = "[NAME]",
      .operands_max = 1,

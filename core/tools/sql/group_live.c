@@ -7,6 +7,7 @@
 #include "base/memtext.h"
 #include "base/must.h"
 #include "coordinator/group/assigned.h"
+#include "metadata/model/pipeline_core.h"
 
 #include <inttypes.h>
 #include <sqlite3.h>
@@ -27,6 +28,7 @@ struct group_facts {
     struct str state;  /* null: the group has no members */
     struct map rates;  /* "3 orders" -> struct group_rates */
     struct map owners; /* "3 orders" -> struct str, a member id */
+    struct map left;   /* the topics of live.left_offsets */
     bool has_rates;    /* later rows are ignored: a query sees one state */
 };
 
@@ -38,6 +40,7 @@ struct group_live {
     bool has_all_rates;
     bool has_states;
     bool has_owners;
+    bool has_left;
     bool lacks_controller;
 };
 
@@ -335,6 +338,46 @@ static void group_call_chosen(sqlite3_context *context, int count,
     }
 }
 
+/* ---- offsets that pipelines have left ---- */
+
+static void group_take_left(void *arg, const struct jsontree *row)
+{
+    struct group_facts *group =
+        group_find_or_add(arg, jsontree_member(row, "group_id")->text);
+
+    (void)map_put(&group->left, jsontree_member(row, "topic")->text, group);
+}
+
+/* values: a group and a topic. An older broker lacks the verb. */
+static void group_call_has_left(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    struct str id = group_argument(values[0]);
+    const struct group_facts *group = NULL;
+    struct why why = {{0}};
+
+    (void)count;
+    if (!str_is_null(pipeline_of_group(id))) {
+        enum err err =
+            live->has_left
+                ? ERR_NONE
+                : live->source->ask(live->source->arg,
+                                    STR_LIT("{\"verb\":\"live.left_offsets\"}"),
+                                    group_take_left, live, &why);
+
+        if (err && err != ERR_UNKNOWN_VERB) {
+            sqlite3_result_error(context, why.text, -1);
+            return;
+        }
+        live->has_left = true;
+        group = map_find(&live->groups, id);
+    }
+    sqlite3_result_int(
+        context, group != NULL &&
+                     map_find(&group->left, group_argument(values[1])) != NULL);
+}
+
 struct group_live *group_live_open(struct sqlite3 *db,
                                    const struct sql_source *source)
 {
@@ -350,6 +393,7 @@ struct group_live *group_live_open(struct sqlite3 *db,
         {"live_consumed", 3, group_call_consumed},
         {"live_view_position", 3, group_call_position},
         {"live_chosen_offset", 3, group_call_chosen},
+        {"live_has_left", 2, group_call_has_left},
         {"assigned_partitions", 1, group_call_assigned},
     };
     struct group_live *live = MEM_NEW(struct group_live);
@@ -372,6 +416,7 @@ void group_live_forget(struct group_live *live)
     for (size_t at = 0; map_next(&live->groups, &at, &id, &group);) {
         map_fini(&((struct group_facts *)group)->rates);
         map_fini(&((struct group_facts *)group)->owners);
+        map_fini(&((struct group_facts *)group)->left);
     }
     map_fini(&live->groups);
     arena_reset(&live->arena);

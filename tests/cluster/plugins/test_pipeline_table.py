@@ -44,6 +44,8 @@ def test_any_broker_shows_the_pipelines_of_the_cluster(cluster):
     idle, live = (row["broker"] for row in rows(home, "sql", QUERY))
     await_all(cluster, "works", ("idle", "paused", idle, 0, 111, 0),
               ("live", "running", live, 111, 0, 0))
+    assert [row["lag"] for row in rows(home, "pipeline", "list")] == [111, 0]
+    assert len(rows(home, "broker", "list")) == 3
 
     home.kill()
     await_all(cluster, "waiting", ("idle", "paused", None, None, None, 1),

@@ -75,7 +75,8 @@ HARMLESS = {
         "plugin metrics, plugin errors, plugin history, plugin show, dlq list, "
         "dlq reasons, dlq show, user list, acl list, acl check, acl why, "
         "acl suggest, quota list, profile list, schema list, schema show, "
-        "schema check, mirror status",
+        "schema check, mirror status, mirror list, queue list, view list, "
+        "pipeline list, broker list",
 }
 
 

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.ours
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "group.delete_offsets",
             "registry.request", "sql.require", "transaction.list",
-            "transaction.abort", "live.queues",
+            "transaction.abort", "live.queues", "live.left_offsets",
             "registry.decoder"}
 SUPERUSER = {"mirror.topics", "mirror.stop",
              "log.files", "log.render", "log.aborted", "backup.partitions",

@@ -304,3 +304,11 @@ def test_a_silent_source_has_no_lag_and_needs_force(copy_of):
         assert "does not answer" in copy.run(*PROMOTE, code=1)
         assert "the lag is unknown" in copy.run(*PROMOTE, "--force")
         copy.send("t", "new")
+
+
+def test_the_list_counts_the_topics_of_a_mirror(copy_of):
+    copy = copy_of("a", "b")
+    copy.run(*PROMOTE, "a", "--force")
+    assert copy.rows("mirror", "list") == [
+        {"mirror": "old", "topics": 2, "copying": 1, "waiting": 0, "stopped": 0,
+         "promoted": 1, "lag": 0, "problem": None}]
