@@ -92,14 +92,15 @@ class Brokers:
         assert end == {"done": True}, end
         return rows
 
-    def apply(self, config, **files):
+    def apply(self, config, *flags, **files):
         """Applies the text of a config.lua. A file is a plugin's source."""
         folder = pathlib.Path(tempfile.mkdtemp(dir=self.handle))
         (folder / "plugins").mkdir()
         for name, source in files.items():
             (folder / "plugins" / f"{name}.lua").write_text(source)
         (folder / "config.lua").write_text(config)
-        return self.run("apply", "--yes", "--config", folder / "config.lua")
+        return self.run("apply", "--yes", *flags, "--config",
+                        folder / "config.lua")
 
     def connect(self, user=None, node=1, **options):
         """A raw Kafka connection, for the calls of tests/it/lib/calls.py."""

@@ -34,6 +34,18 @@ for i = 100, 299 do
                            paused = true }
 end
 """
+SHARED = """
+topics = { orders = {}, returns = {}, out = {}, raw = {},
+           prices = { config = { ["cleanup.policy"] = "compact" } },
+           names = { config = { ["cleanup.policy"] = "compact" } } }
+groups = { mail = { queue = { start = "earliest" } } }
+local copy = inline "return { api = 1, on_record = function() end }"
+pipelines = { load = { from = "raw", to = "names" }, old = %s }
+for name, from in pairs { a = "orders", b = "returns", c = "orders" } do
+  pipelines[name] = { from = from, to = "out", processor = copy,
+                      lookup = { "prices", "names" } }
+end
+"""
 
 
 def part(page, key):
@@ -90,6 +102,30 @@ def test_the_graph_follows_the_pipelines(start_brokers, console):
     broker.apply(CONFIG, route=ROUTE.replace("assert", "--"))
     expect(part(page, "pipeline strict")).to_contain_text("running")
     expect(page.locator(".notice.bad")).to_have_count(0)
+
+
+def test_queues_shared_lookups_and_a_deleted_pipeline(start_brokers, console):
+    broker = start_brokers()
+    broker.apply(SHARED % '{ from = "out", to = "raw" }')
+    broker.run("produce", "out", "--key", "k", "1", "2", "3")
+    broker.run("consume", "out", "--queue", "mail", "--count", "1")
+    broker.run("consume", "raw", "--count", "3")
+    broker.apply(SHARED % '{ state = "absent" }', "--allow-delete")
+    page = console(broker, "pipelines")
+    expect(part(page, "queue mail")).to_contain_text("no worker")
+    expect(part(page, "out > queue mail")).to_contain_text("lag 2")
+    for lookup in "prices", "names":
+        expect(page.locator(".graph-box", has_text=lookup)).to_have_count(1)
+        expect(page.locator(f'path[data-from="{lookup}"]')).to_have_count(3)
+    assert_apart(page)
+    part(page, "queue mail").click()
+    expect(row(page, "out-0")).to_contain_text("mail")
+
+    go(page, "topics/out")
+    expect(row(page, "mail")).to_be_visible()
+    expect(row(page, "tidemark.pipeline.old")).to_have_count(0)
+    go(page, "groups/tidemark.pipeline.old")
+    expect(page.get_by_text("Offsets without a reader")).to_be_visible()
 
 
 def test_many_pipelines_are_paged_and_searched(start_brokers, console):

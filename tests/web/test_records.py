@@ -72,6 +72,30 @@ def test_records_are_followed_filtered_shown_and_produced(broker, raw, console):
     assert downloaded(page, "Download the value") == BINARY
 
 
+def test_records_are_sorted_by_time(broker, raw, console):
+    topic = unique("times")
+    calls.create(raw, topic, **{"retention.ms": "-1"})
+    page = console(broker, route("topics", topic, "records"))
+
+    def write(*times):
+        calls.append(raw, topic, *(batch([b"at %d" % n], timestamp=1000 * n)
+                                   for n in times))
+
+    def check(*times):
+        expect(page.locator("tr.record")).to_have_text(
+            [re.compile(f"at {n}") for n in times])
+
+    write(2, 4, 1)
+    check(4, 2, 1)
+    write(3)
+    check(4, 3, 2, 1)
+    page.get_by_label("Start").select_option("first")
+    check(1, 2, 3, 4)
+    page.get_by_label("Partition").select_option("0")
+    check(2, 4, 1, 3)
+    expect(page.get_by_text("the lowest offset first")).to_be_visible()
+
+
 def test_avro_is_shown_and_filtered_as_json(broker, raw, console):
     topic = unique("avro")
     answer = calls.ask(broker.data() / "admin.sock", {

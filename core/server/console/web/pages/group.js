@@ -30,7 +30,8 @@ async function loadSummary(id, signal) {
   const [[group], [sums], [last]] = await queries([
     sql`select state, type, protocol, protocol_type, generation, (select count(*) from group_members where group_id = ${id}) as members
       from groups where group_id = ${id}`,
-    sql`select ${LAG_SUMS}, count(distinct topic) as topics, count(*) as partitions
+    sql`select ${LAG_SUMS}, count(distinct topic) as topics, count(*) as partitions,
+      (select group_concat(distinct topic) from offsets where group_id = ${id} and live_has_left(group_id, topic)) as left_topics
       from lag where group_id = ${id}`,
     sql`select kind, at, by_principal from offsets_history where group_id = ${id} order by number desc limit 1`,
   ], { signal });
@@ -55,6 +56,8 @@ function warnings({ group, sums }) {
     group?.state === null && notice({ tone: "warn", title: "The controller does not answer" }, "The state and the members of the group are not known."),
     sums.leaderless > 0 && notice({ tone: "warn", title: `${format.plural(sums.leaderless, "partition")} without a leader` },
       "Their lag is not known, and is missing from the sums."),
+    sums.left_topics && notice({ title: "Offsets without a reader" }, "No pipeline of this name reads ", code(sums.left_topics),
+      " now, so the group has no lag there. The offsets stay until you delete them."),
     sums.lost > 0 && notice({ tone: "bad", title: `${format.plural(sums.lost, "record")} lost` },
       "Retention or a trim has deleted them before this group read them."),
   ];
@@ -109,7 +112,7 @@ export default function (view) {
     patch(actions, group && actionsOf(id, last));
     showTabs({ ...group, ...sums });
     // The history of a deleted group is still there.
-    content.hidden = !group && tab.name !== "resets";
+    content.hidden = (!group || (sums.left_topics !== null && sums.partitions === 0)) && tab.name !== "resets";
     return group ? [warnings({ group, sums }), tab === TABS[0] && lagTiles(sums)] : missing(id, last);
   });
   showTabs({});

@@ -1,13 +1,10 @@
-// Draws a graph without cycles, from left to right.
+// Draws a graph from left to right.
 // Boxes take the even columns of a grid. An edge takes a cell in each column that it passes, so nothing overlaps.
 import { h } from "../ui.js";
 
 /** @typedef {import("../ui.js").Child} Child */
 /** @typedef {{key: string, name: string, href: string, kind: string, note: Child, title?: string}} Box */
-/**
- * @typedef {{from: Box, to: Box, kind: string, label: Child}} Edge
- * The start of a "lookup" has no other edge, and is placed right before its end.
- */
+/** @typedef {{from: Box, to: Box, kind: string, label: Child}} Edge Only the kind "lookup" may close a cycle. */
 /** @typedef {{column: number, row: number}} Cell */
 
 /** Widths are in units, which grow with the window. */
@@ -29,6 +26,22 @@ const leftOf = (column) => Math.floor(column / 2) * (BOX + LABEL + 2 * BEND) + (
 const rightOf = (column) => leftOf(column) + (column % 2 ? LABEL : BOX);
 
 /**
+ * A lookup starts at a copy of its box if it would close a cycle, or repeat another edge.
+ * @param {Edge[]} all
+ */
+function withoutCycles(all) {
+  const edges = all.filter(({ kind }) => kind !== "lookup");
+  for (const edge of all.filter(({ kind }) => kind === "lookup")) {
+    const { from, to } = edge;
+    const behind = new Set([to.key]);
+    for (const key of behind) for (const next of edges) if (next.from.key === key) behind.add(next.to.key);
+    const needsCopy = behind.has(from.key) || edges.some((other) => other.from.key === from.key && other.to.key === to.key);
+    edges.push(needsCopy ? { ...edge, from: { ...from, key: `${from.key} for ${to.name}`, note: "lookup, shown twice" } } : edge);
+  }
+  return edges;
+}
+
+/**
  * Gives the cell of each box and label in reading order, and the cells that each edge connects.
  * @param {Edge[]} edges
  */
@@ -41,6 +54,11 @@ function layOut(edges) {
   const columns = new Map();
   /** @type {number[]} */
   const freeRows = [];
+  /** @type {Map<string, Cell[]>} The lookups of a topic share their label, and their way. */
+  const trunks = new Map();
+  const unrouted = new Set(edges);
+  /** @param {Box} box */
+  const edgesFrom = (box) => edges.filter(({ from }) => from.key === box.key);
   /** @param {Box} box @returns {number} */
   const columnOf = ({ key }) => {
     if (!columns.has(key)) {
@@ -56,28 +74,46 @@ function layOut(edges) {
   };
   /** @param {Edge} edge @param {Cell} start */
   const route = (edge, start) => {
+    if (!unrouted.delete(edge)) return;
     const climb = Math.max(start.row, freeRows[start.column + 1] ?? 0) - (cells.get(edge.to.key)?.row ?? Infinity);
     if (edge.kind !== "lookup" && climb > CLIMB_ROWS_MAX) {
       edge = { ...edge, to: { ...edge.to, key: `${edge.to.key} after ${edge.from.key}`, note: "also shown above" } };
       columns.set(edge.to.key, start.column + 2);
     }
     const last = columnOf(edge.to);
-    const path = [start, take(start.column + 1, Math.max(start.row, cells.has(edge.to.key) ? 0 : freeRows[last] ?? 0))];
-    cells.set(`${edge.from.key} > ${edge.to.key}`, { ...path[1], edge });
-    for (let column = start.column + 2; column < last; column++) path.push(take(column, path[path.length - 1].row));
+    const way = (edge.kind === "lookup" && trunks.get(edge.from.key)) || [start];
+    if (way.length === 1) {
+      way.push(take(start.column + 1, Math.max(start.row, cells.has(edge.to.key) ? 0 : freeRows[last] ?? 0)));
+      cells.set(`${edge.from.key} > ${edge.to.key}`, { ...way[1], edge });
+    }
+    if (edge.kind === "lookup") trunks.set(edge.from.key, way);
+    for (let column = start.column + way.length; column < last; column++) way.push(take(column, way[way.length - 1].row));
+    const path = way.slice(0, Math.max(last - start.column, 2));
     routes.set(edge, [...path, place(edge.to, path[path.length - 1].row)]);
   };
+  /**
+   * A box without inputs. If it is only looked up, it stands right before its first reader.
+   * @param {Box} box @param {number} row
+   */
+  const placeStart = (box, row) => {
+    const column = Math.min(...edgesFrom(box).map(({ kind, to }) => (kind === "lookup" ? columnOf(to) - 2 : 0)));
+    if (!cells.has(box.key)) cells.set(box.key, { ...take(column, Math.max(row, freeRows[column + 1] ?? 0)), box });
+    return /** @type {Cell} */ (cells.get(box.key));
+  };
   /** @param {Box} box @param {number} row @returns {Cell} */
-  const place = (box, row, column = columnOf(box)) => {
+  const place = (box, row) => {
     const known = cells.get(box.key);
     if (known) return known;
-    const cell = { ...take(column, Math.max(row, freeRows[column + 1] ?? 0)), box };
+    const cell = { ...take(columnOf(box), Math.max(row, freeRows[columnOf(box) + 1] ?? 0)), box };
     cells.set(box.key, cell);
-    for (const { from } of edges.filter(({ to, kind }) => kind === "lookup" && to.key === box.key)) place(from, cell.row, column - 2);
-    for (const edge of edges.filter(({ from }) => from.key === box.key)) route(edge, cell);
+    // Its other inputs come next, so that they stay near it.
+    for (const edge of edges) if (edge.to.key === box.key && columnOf(edge.from) === 0) route(edge, placeStart(edge.from, cell.row));
+    for (const edge of edgesFrom(box)) route(edge, cell);
     return cell;
   };
-  for (const { from, kind } of edges) if (kind !== "lookup" && columnOf(from) === 0) place(from, Math.max(0, ...freeRows));
+  for (const { from } of edges.filter((edge) => columnOf(edge.from) === 0)) {
+    for (const edge of edgesFrom(from)) route(edge, placeStart(from, Math.max(0, ...freeRows)));
+  }
   return { cells, routes, width: rightOf(freeRows.length - 1), height: ROW_PX * Math.max(0, ...freeRows) };
 }
 
@@ -118,7 +154,7 @@ function highlight({ type, target, currentTarget }) {
 
 /** @param {Edge[]} edges */
 export function graph(edges) {
-  const { cells, routes, width, height } = layOut(edges);
+  const { cells, routes, width, height } = layOut(withoutCycles(edges));
   const ends = new Set([...routes.keys()].map(({ to }) => to.key));
   const size = { height: `${height}px`, minWidth: `${width * UNIT_PX.min}px`, maxWidth: `${width * UNIT_PX.max}px` };
   const drawing = h("div.graph", { style: size },
@@ -127,7 +163,7 @@ export function graph(edges) {
         { class: from.key === litKey || to.key === litKey ? `${kind} lit` : kind, "data-from": from.key, "data-to": to.key, d: lineOf(path) }))),
     [...cells].map(([key, { column, row, box, edge }]) => {
       const style = { top: `${(row + 0.5) * ROW_PX}px`, left: `${100 * leftOf(column) / width}%`, right: `${100 - 100 * rightOf(column) / width}%` };
-      if (edge) return h("div.graph-label", { "data-key": key, style, role: "group", title: `${edge.from.name} to ${edge.to.name}` }, edge.label);
+      if (edge) return h("div.graph-label", { "data-key": key, style, role: "group", title: edge.kind === "lookup" ? `written to ${edge.from.name}` : `${edge.from.name} to ${edge.to.name}` }, edge.label);
       return box && h("a.graph-box", { "data-key": key, style, href: box.href, title: box.title ?? box.name, class: `${box.kind} ${ends.has(key) ? "entered" : ""}` },
         nameOf(box.name, width * UNIT_PX.max > innerWidth ? 15 : 24), h("span.hint", box.note));
     }));

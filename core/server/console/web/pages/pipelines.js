@@ -1,4 +1,4 @@
-// The graph of all pipelines and views, and the page of one pipeline.
+// The graph of all pipelines, views and queues, and the page of one pipeline.
 import {
   badge, button, card, codeBlock, columns, empty, facts, format, h, href, icon, input, link, live, loadStyle, notice, page, pager,
   patch, queries, sql, tile, tiles,
@@ -8,7 +8,7 @@ import { graph } from "./pipeline-graph.js";
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
 /** @typedef {import("./pipeline-graph.js").Edge} Edge */
-/** @typedef {Row & {edges: Edge[]}} Step A pipeline, or a view, which has no `state`. */
+/** @typedef {Row & {edges: Edge[]}} Step A pipeline; or a view or queue, which has no `state`. */
 
 /** @type {Record<string, import("../ui/layout.js").Tone>} */
 const TONES = { running: "ok", starting: "info", waiting: "warn", failing: "bad" };
@@ -27,8 +27,17 @@ const QUERIES = [
     name in (select topic from plugin_attachments where on_error = 'dead_letter')
       or exists (select 1 from partitions where topic = name || '.dlq' and high_watermark > 0) as has_letters from pipelines order by name`,
   sql`${VIEWS} order by name`,
-  sql`select topic, metric, max(value) as value from history_latest where metric in ('records_in_per_second', 'lag') group by 1, 2`,
+  sql`select metric || ' ' || topic as key, max(value) as value from history_latest where metric in ('records_in_per_second', 'lag') group by 1
+    union all select metric || ' ' || topic || ' ' || group_id, value from history_latest where group_id glob 'tidemark.pipeline.*'`,
+  sql`select group_id, topic, sum(backlog) as backlog, max(workers) as workers, min(problem) as problem, (select value from history_latest h
+    where (h.group_id, h.topic, metric) = (q.group_id, q.topic, 'consumed_per_second')) as rate from queues q group by 1, 2 order by 1, 2`,
 ];
+
+/**
+ * One source is a name, and several are a JSON array.
+ * @param {Row} pipeline @returns {string[]}
+ */
+const sourcesOf = ({ source }) => (source.startsWith("[") ? JSON.parse(source) : [source]);
 
 /** @param {number | null} rate @param {number | null} [lag] */
 const labelOf = (rate, lag) => [h("span", format.rate(rate)), lag !== undefined && h("span", `lag ${format.compact(lag)}`)];
@@ -48,35 +57,53 @@ function ratesOf(now, samples) {
   };
 }
 
+/** @param {string} name @param {Row[]} rows one for each of its topics @param {(name: string) => Edge["from"]} topic */
+function queueOf(name, rows, topic) {
+  const workers = Math.max(...rows.map((row) => row.workers ?? 1));
+  const problem = rows.find((row) => row.problem)?.problem;
+  const isStuck = problem || (workers === 0 && rows.some(({ backlog }) => backlog > 0));
+  const box = { key: `queue ${name}`, name, kind: `queue ${isStuck ? "warn" : ""}`, href: href(["queues"], { search: name }),
+    title: problem && `${name}: ${problem}`, note: `queue · ${workers === 0 ? "no worker" : format.plural(workers, "worker")}` };
+  return { name, edges: rows.map((row) => ({ from: topic(row.topic), to: box, kind: "source", label: labelOf(row.rate, row.backlog) })) };
+}
+
 /** @param {AbortSignal} signal @param {Map<string, Row[]>} samples of each pipeline @returns {Promise<Step[]>} */
 async function loadSteps(signal, samples) {
-  const [pipelines, views, history] = await queries(QUERIES, { signal });
+  const [pipelines, views, history, queues] = await queries(QUERIES, { signal });
+  const lookups = new Set(pipelines.flatMap((row) => JSON.parse(row.lookups)));
   const viewNames = new Set(views.map(({ name }) => name));
-  const points = new Map(history.map(({ topic, metric, value }) => [`${metric} ${topic}`, value]));
+  const points = new Map(history.map(({ key, value }) => [key, value]));
   /** @param {string} name */
   const latest = (name, metric = "records_in_per_second") => (points.has(`${metric} ${name}`) ? points.get(`${metric} ${name}`) : 0);
   /** @param {string} name */
-  const topic = (name, kind = viewNames.has(name) ? "view" : "topic") =>
-    ({ key: name, name, kind, href: href(["topics", name]), note: name.endsWith(".dlq") ? "dead letters" : kind });
+  const topic = (name) => {
+    const kind = viewNames.has(name) ? "view" : lookups.has(name) ? "lookup" : "topic";
+    return { key: name, name, kind, href: href(["topics", name]), note: name.endsWith(".dlq") ? "dead letters" : kind };
+  };
   /** @param {Row} row */
   const pipeline = (row) => {
     const { name, state, error } = row;
     if (!samples.has(name)) samples.set(name, []);
     const rateOf = ratesOf({ ...row, to: JSON.parse(row.emitted_to) }, samples.get(name) ?? []);
     const rate = rateOf(({ records }) => records);
+    // The pipeline's own numbers are sums over its sources.
+    /** @param {string} source @param {string} metric */
+    const ofReader = (source, metric) => points.get(`${metric} ${source} tidemark.pipeline.${name}`) ?? null;
     const box = { key: `pipeline ${name}`, name, kind: `pipeline ${TONES[state] ?? ""}`, href: href(["pipelines", name]),
       title: error && `${name}: ${error}`, note: [h("span.toned", state), ` · ${row.processor ?? "copy"}`] };
     return { ...row, rate, edges: [
-      { from: topic(row.source), to: box, kind: "source", label: labelOf(rate, row.lag) },
+      ...sourcesOf(row).map((source, _, all) => ({ from: topic(source), to: box, kind: "source",
+        label: all.length === 1 ? labelOf(rate, row.lag) : labelOf(ofReader(source, "consumed_per_second"), ofReader(source, "lag")) })),
       ...JSON.parse(row.lookups).map((/** @type {string} */ lookup) =>
-        ({ from: { ...topic(lookup, "lookup"), key: `${lookup} for ${name}` }, to: box, kind: "lookup", label: labelOf(latest(lookup)) })),
+        ({ from: topic(lookup), to: box, kind: "lookup", label: labelOf(latest(lookup)) })),
       ...JSON.parse(row.targets).map((/** @type {string} */ target) =>
         ({ from: box, to: topic(target), kind: "target", label: labelOf(rateOf(({ to }) => to[target])) })),
       ...(row.has_letters ? [{ from: box, to: topic(`${name}.dlq`), kind: "letters", label: labelOf(rateOf((one) => one.dead_letters)) }] : []),
     ] };
   };
   return [...pipelines.map(pipeline), ...views.map(({ name, origin }) =>
-    ({ name, edges: [{ from: topic(origin), to: topic(name), kind: "view", label: labelOf(latest(origin), latest(name, "lag")) }] }))];
+    ({ name, edges: [{ from: topic(origin), to: topic(name), kind: "view", label: labelOf(latest(origin), latest(name, "lag")) }] })),
+  ...[...new Set(queues.map((row) => row.group_id))].map((name) => queueOf(name, queues.filter((row) => row.group_id === name), topic))];
 }
 
 /**
@@ -159,7 +186,7 @@ function listPage(view, load) {
     const pipelines = loaded.filter(({ state }) => state);
     steps = loaded;
     draw();
-    return pipelines.length > 0 ? [summaryOf(pipelines), body] : noPipelines();
+    return pipelines.length > 0 ? [summaryOf(pipelines), body] : [steps.length > 0 && body, noPipelines()];
   }));
 }
 
@@ -167,10 +194,13 @@ function listPage(view, load) {
 function detailsOf(row, steps) {
   const { name, state, processor, broker } = row;
   const group = `tidemark.pipeline.${name}`;
-  const neighbours = steps.filter(({ edges }) => edges.some(({ to }) => to.key === row.source) || row.edges.some(({ to }) => to.key === edges[0].from.key));
+  const [source] = sourcesOf(row);
+  /** @param {Step} first @param {Step} second */
+  const feeds = (first, second) => first.edges.some(({ to }) => second.edges.some(({ from }) => from.key === to.key));
+  const neighbours = steps.filter((step) => step !== row && (feeds(step, row) || feeds(row, step)));
   return [
     h("div", row.error && errorOf(row), state === "waiting" && !row.error && notice({ tone: "warn", title: "No broker reports a worker" },
-      "The worker's broker does not answer, or no broker leads partition 0 of ", link(row.source, href(["topics", row.source], { tab: "partitions" })), ".")),
+      "The worker's broker does not answer, or no broker leads partition 0 of ", link(source, href(["topics", source], { tab: "partitions" })), ".")),
     card({ flush: true }, graphOf([row, ...neighbours].slice(0, STEPS_A_PAGE))),
     columns(
       card({ title: "Worker" }, facts([

@@ -23,7 +23,7 @@ export class Feed {
     this.from = from;
     this.signal = signal;
     this.page = page;
-    /** @type {Row[]} Records, and rows {left_out}, as they are listed. */
+    /** @type {Row[]} Records, and rows {left_out}. Each partition's records are in order. */
     this.items = [];
     /** @type {Row[]} The same for those that wait. */
     this.waiting = [];
@@ -60,6 +60,18 @@ export class Feed {
   before() {
     const oldest = new Map(this.items.map((item) => [item.partition, item.offset]));
     return this.next?.map((offset, partition) => offset ?? oldest.get(partition) ?? this.position?.[partition] ?? null);
+  }
+
+  /**
+   * The items by time, which need not ascend with the offsets. A single chosen partition keeps its order, and no record
+   * passes a row {left_out}.
+   */
+  get listed() {
+    if (this.request.partition !== null) return this.items;
+    const sign = this.from === null ? -1 : 1;
+    let run = 0;
+    return this.items.map((item) => ({ item, run: item.left_out ? (run += 2) - 1 : run }))
+      .sort((a, b) => a.run - b.run || sign * (Number(a.item.timestamp) - Number(b.item.timestamp))).map(({ item }) => item);
   }
 
   /** Whether a partition has a leader again, and no page has read it yet. */

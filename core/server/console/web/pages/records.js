@@ -147,16 +147,17 @@ function listOf(feed, target, restart) {
   if (feed.items.length === 0) return feed.error ? failure(feed.error, restart) : feed.isLoading ? loading() : emptyOf(feed, target);
   const head = h("tr", h("th.wide-only.records-time", "Time"), h("th.numeric.wide-only.records-number", "Partition"),
     h("th.numeric.records-offset", h("span.narrow-only", "Partition:"), "Offset"), h("th.records-key", "Key"), h("th", "Value"), h("th.numeric.wide-only.records-number", "Size"));
-  return { head, body: feed.items.map((item) => rowOf(item, feed.request.where.length > 0)) };
+  return { head, body: feed.listed.map((item) => rowOf(item, feed.request.where.length > 0)) };
 }
 
 /** @param {Feed} feed */
 function statusOf(feed) {
   const count = feed.items.filter((item) => "offset" in item).length;
+  const order = feed.request.partition === null ? ["newest", "oldest"] : ["highest offset", "lowest offset"];
   const isLive = feed.isFollowing && !feed.error && !document.hidden;
   return [
     feed.from === null && h("span", { role: "status" }, badge(isLive ? "Following" : "Paused", isLive ? "ok" : "")),
-    h("span.hint.grow", `${format.plural(count, "record")}, the ${feed.from === null ? "newest" : "oldest"} first`,
+    h("span.hint.grow", `${format.plural(count, "record")}, the ${order[feed.from === null ? 0 : 1]} first`,
       feed.request.where.length > 0 && ` · ${format.count(feed.searched)} searched`),
     feed.waiting.length > 0 && button("Show new records", { icon: "up", small: true, onclick: () => feed.showWaiting() }),
   ];
