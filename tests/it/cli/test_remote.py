@@ -126,6 +126,8 @@ def assert_all_denied(secure):
                 assert BOSS not in json.dumps(lines)
             elif name in ("sql", "registry.request"):  # the denial is a row
                 assert "access denied" in json.dumps(lines), lines
+            elif name == "live.left_offsets":  # it only filters its rows
+                assert lines == [{"done": True}]
             else:
                 assert is_denied(lines), (name, lines)
                 assert "User:nobody" in lines[0]["error"]

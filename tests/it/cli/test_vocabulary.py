@@ -5,10 +5,11 @@ import pty
 
 import pytest
 
+import calls
 from commands import TIDEMARK, command, refused, tidemark
 from http_clients import LISTENER, Pages
 from pipelines import Operator
-from secure import running
+from secure import BOSS, running
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -110,6 +111,16 @@ def test_a_list_needs_the_rights_of_its_table():
         assert "There is no queue" in ann.run("queue", "list", code=0)[1]
         assert "alter" in ann.run("pipeline", "list", code=1)[2]
         assert "describe" in ann.run("broker", "list", code=1)[2]
+
+        with secure.connect(BOSS) as raw:
+            for name, topic in ("x", "eu"), ("x", "a"), ("y", "eu"):
+                calls.commit(raw, f"tidemark.pipeline.{name}", topic, 0)
+        secure.run("acl", "allow", "ann", "describe", "--group",
+                   "tidemark.pipeline.x")
+        with secure.connect("ann") as raw:
+            assert calls.verb(raw, "live.left_offsets")[:-1] == [
+                {"group_id": "tidemark.pipeline.x", "topic": "eu"}]
+        assert ann.rows("select * from lag") == []
 
 
 def test_another_word_for_an_option_is_stored_as_its_own(op):
