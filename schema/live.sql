@@ -215,11 +215,11 @@ create unique index temp.plugin_stats_key on plugin_stats (
     ifnull(topic, ''), ifnull(groups, ''), stage, plugin, ifnull(place, 0));
 
 -- The rows that the brokers have for a pipeline are merged. Lags are added up.
--- The state and the counters come from the broker that runs the worker.
+-- The state and the counters come from the broker that runs the worker. An
+-- older broker names only one source.
 -- @verb live.pipelines
 -- @right ACL_ALTER
 -- @merge on conflict do update set
---     sources = ifnull(sources, excluded.sources),
 --     lag = lag + excluded.lag,
 --     leaderless =
 --         max(leaderless - (excluded.partitions - excluded.leaderless), 0),
@@ -241,7 +241,8 @@ create unique index temp.plugin_stats_key on plugin_stats (
 --     restarts = iif(broker is null, excluded.restarts, restarts),
 --     state_keys = iif(broker is null, excluded.state_keys, state_keys),
 --     memory_bytes = iif(broker is null, excluded.memory_bytes, memory_bytes);
---     update temp.pipelines set lag = null where leaderless > 0
+--     update temp.pipelines set lag = iif(leaderless > 0, null, lag),
+--         sources = ifnull(sources, json_array(source))
 create temp table pipelines (
     name text unique,
     source text,
@@ -390,7 +391,8 @@ from (
             where g.protocol_type in ('consumer', 'share')) r
         where not exists (
             select 1 from main.offsets o where o.group_id = r.group_id
-                and o.topic = r.topic and o.partition = r.partition)));
+                and o.topic = r.topic and o.partition = r.partition))
+    where not live_has_left(group_id, topic));
 
 -- A group may only have commits, or be in its first rebalance. Below feature
 -- level 8 the stored table lacks the last three columns, and the inner queries

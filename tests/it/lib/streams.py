@@ -53,17 +53,17 @@ class Streams:
         # Partition 0 gets most records, so the partitions differ in pace.
         partition = self.random.choice([0, 0, 0, *range(SOURCES[topic])])
         value = {"id": self.made, "n": self.random.randrange(-5, 100)}
-        return topic, {
+        return (topic, partition), {
             "key": f"k{self.random.randrange(self.keys)}",
-            "value": json.dumps(value), "partition": partition,
+            "value": json.dumps(value),
             "timestamp": arrival_ms - self.random.randint(0, self.delay_ms)}
 
     def send(self, op, arrivals):
         records = collections.defaultdict(list)
-        for topic, record in map(self.record, arrivals):
-            records[topic].append(record)
-        for topic, some in records.items():
-            op.send(topic, *some)
+        for place, record in map(self.record, arrivals):
+            records[place].append(record)
+        for (topic, partition), some in records.items():
+            op.send(topic, *some, partition=partition)
 
 
 def ask(op, query, without, **parameters):

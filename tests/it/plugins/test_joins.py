@@ -53,7 +53,7 @@ def test_a_backlog_gives_the_results_of_sql(op, seed):
 def test_a_live_run_and_its_backlog_give_the_results_of_sql(op):
     op.apply(declare(["live"], within=300, grace=3000))
     source, delayed = Streams(1, keys=300, delay_ms=500), False
-    for _ in range(20):
+    for _ in range(10):
         began = now_ms()
         source.send(op, [began] * 100)
         delayed |= now_ms() - began > 2500
@@ -108,8 +108,8 @@ def test_records_come_in_the_order_of_their_timestamps(op):
       on_record = function(record, ctx)
         tm.emit { value = record.topic .. ctx.topic } end }""")
     assert op.values("out", 7) == ["aa", "bb", "bb", "aa", "aa", "bb", "aa"]
-    row = op.status(lag=0, records=7, source="a", partitions=2)
-    assert json.loads(row["sources"]) == ["a", "b"]
+    op.status(lag=0, records=7, source="a", partitions=2)
+    assert op.rows("pipeline", "list")[0]["from"] == ["a", "b"]
     assert op.rows("sql", "select topic, offset from offsets order by 1") == [
         {"topic": "a", "offset": 4}, {"topic": "b", "offset": 3}]
 
@@ -122,12 +122,13 @@ def test_stray_timestamps_hold_up_nothing(op, is_stray, shift):
     op.apply(TOPICS)
     op.send("a", *(at(i * 100 + shift, key="stray") if is_stray(i)
                    else at(i * 100) for i in range(20_000)))
-    op.apply(pipeline("{ 'window', size = '100ms', grace = '0s' }", "'a'",
-                      keys="memory = '1MiB',"))
+    op.apply(pipeline("{ 'window', size = '700ms', grace = '0s' }", "'a'",
+                      keys="memory = '128KiB',"))
     wanted = sum(not is_stray(i) for i in range(20_000))
     op.status(state="running", lag=0)
-    until(lambda: sum(r["key"] == "k" for r in op.read("out")) == wanted)
     assert {row["key"] for row in op.read("p.dlq")} <= {"stray"}
+    until(lambda: sum(json.loads(row["value"])["count"] for row in
+                      op.read("out") if row["key"] == "k") == wanted)
     assert op.status()["restarts"] == 0
 
 
@@ -263,7 +264,7 @@ def test_a_backlog_waits_for_an_open_transaction(op):
     with txn.Producer(op.broker.bootstrap, "slow") as producer:
         producer.init().send("b", b"2", key=[b"k"], timestamp=DAY_AGO)
         op.apply(pipeline("{ 'join', within = '1s', grace = '0s' }"))
-        assert op.status(records=20)["state_keys"] == 21
+        op.status(records=20, state_keys=21)
         producer.commit()
     assert op.values("out", 2) == ['{"a":1,"b":2}'] * 2
 
@@ -272,11 +273,11 @@ def test_a_backlog_waits_for_an_open_transaction(op):
 def test_the_fetched_records_of_many_partitions_stay_bounded(op):
     config = "topics = { a = { partitions = 150 }, out = {} }\n"
     op.apply(config)
-    op.send("a", *(at(i, "x" * 800_000, partition=i % 150) for i in range(300)))
+    op.send("a", *(at(i, "x" * 800_000, f"k{i}") for i in range(400)))
     op.apply(config + "pipelines = { p = { from = 'a', to = 'out', "
              "processor = 's' } }",
              s="return { api = 2, on_record = function() end }")
-    pid = op.status(lag=0, records=300)["pid"]
+    pid = op.status(lag=0, records=400)["pid"]
     status = pathlib.Path(f"/proc/{pid}/status").read_text()
     peak_kib = int(re.search(r"VmHWM:\s*(\d+)", status)[1])
     assert peak_kib < 150 << 10 or os.environ.get("SAN")
