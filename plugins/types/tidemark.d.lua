@@ -651,9 +651,9 @@ tm = {}
 ---What test files can use.
 ---@class tidemark.t
 ---The plugin of this test file, with these options.
----@field plugin fun(options?: table): tidemark.Trial
+---@field plugin fun(options?: table, pipeline?: { from?: string[], to?: string[] }): tidemark.Trial
 ---A record; json becomes its value.
----@field record fun(fields: { key?: string, value?: string, json?: any, headers?: table<string, string>, timestamp?: integer, partition?: integer }): table
+---@field record fun(fields: { key?: string, value?: string, json?: any, headers?: table<string, string>, timestamp?: integer, topic?: string, partition?: integer }): table
 ---A test: it fails where body raises an error.
 ---@field test fun(name: string, body: fun())
 ---A test of an error: it passes where body raises one with this text.

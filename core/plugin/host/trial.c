@@ -493,11 +493,14 @@ static void trial_check_names(lua_State *lua, struct trial *trial)
 }
 
 const struct tm_function trial_functions[] = {
-    {"plugin", trial_plugin, "(options?: table): tidemark.Trial",
+    {"plugin", trial_plugin,
+     "(options?: table, pipeline?: { from?: string[], to?: string[] }): "
+     "tidemark.Trial",
      "The plugin of this test file, with these options."},
     {"record", trial_record,
      "(fields: { key?: string, value?: string, json?: any, headers?: "
-     "table<string, string>, timestamp?: integer, partition?: integer }): "
+     "table<string, string>, timestamp?: integer, topic?: string, "
+     "partition?: integer }): "
      "table",
      "A record; json becomes its value."},
     {"test", trial_test, "(name: string, body: fun())",
