@@ -767,7 +767,7 @@ const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
               "tm.lookup. They are held in memory."),
     [PIPELINE_FIELD_START] = WORD(
         "start", struct pipeline_given, start, "first", settings_start_words,
-        NULL, "end", "Where a new pipeline begins to read its source."),
+        NULL, "end", "Where a new pipeline begins to read its sources."),
     [PIPELINE_FIELD_PAUSED] = ENTRY(
         "paused", FLAG, struct pipeline_given, paused, "false", 0, 1, NULL,
         "true", "Stops the pipeline. It keeps its offsets and its state."),
