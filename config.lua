@@ -112,7 +112,7 @@ views = {}
 --   select = { "name", "born", "address.country" },
 -- }
 
--- A pipeline reads one topic, runs a Lua processor on each record, and writes to
+-- A pipeline reads topics, runs a Lua processor on each record, and writes to
 -- other topics, exactly once. See core/docs/pipelines.md.
 pipelines = {}
 -- topics["users.once"] = {}
