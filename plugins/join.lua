@@ -184,6 +184,7 @@ return {
   version = "1.0.0",
   doc = "Pairs the records of two topics that have equal keys and near timestamps",
   needs = { "state", "time" },
+  nests_sources = true,
   options = {
     within = { type = "duration", default = "1h",
       doc = "The largest difference between the timestamps of a pair" },

@@ -347,6 +347,8 @@
 ---@field on_record tidemark.Process
 ---Called when an entry of the state is due and was deleted.
 ---@field on_due fun(key: string, value: any)?
+---Whether its first target gets each value under its source's name.
+---@field nests_sources boolean?
 
 ---How a queue delivers a record.
 ---@class tidemark.Routing

@@ -108,6 +108,8 @@ static void builder_set_pipeline(struct builder *b,
 
     node->resource = RESOURCE_PIPELINE;
     node->has_processor = !str_is_null(pipeline->processor.plugin);
+    node->nests_sources =
+        (pipeline->processor.flags & ATTACHMENT_NESTS_SOURCES) != 0;
     node->lineage = lineage_of(lineage_pipeline(pipeline), b->arena);
 }
 

@@ -30,8 +30,9 @@ struct dataflow_node {
     bool serializers_divert; /* records to the topic's dead letters */
     bool partitioner_diverts;
     bool has_processor;
-    bool filters;      /* a view with `where`, or with plugins besides masks */
-    struct str select; /* of a view, as a JSON array; empty: it has none */
+    bool nests_sources; /* in its first target, as `join` does */
+    bool filters;       /* a view with `where`, or with plugins besides masks */
+    struct str select;  /* of a view, as a JSON array; empty: it has none */
     struct dataflow_node *source; /* of a view */
     struct dataflow_edge *edges;  /* to the nodes that get its records */
     size_t edges_count;

@@ -183,6 +183,19 @@ static void trace_produced(struct tracer *t, struct trail *at)
     }
 }
 
+/* From this target on, the field's path begins with the source's name. */
+static void trace_nested(struct tracer *t, struct str source, struct trail *at)
+{
+    const struct hidden *outer = t->hidden;
+    struct hidden nested = *outer;
+
+    nested.field = arena_printf(t->arena, "%.*s.%.*s", STR_ARG(source),
+                                STR_ARG(outer->field));
+    t->hidden = &nested;
+    trace_produced(t, at);
+    t->hidden = outer;
+}
+
 static void trace_pipeline(struct tracer *t, const struct trail *from,
                            const struct dataflow_edge *input)
 {
@@ -198,7 +211,10 @@ static void trace_pipeline(struct tracer *t, const struct trail *from,
     for (size_t i = 0; i < pipeline->edges_count; i++) {
         const struct dataflow_edge *out = &pipeline->edges[i];
 
-        if (out->role == LINEAGE_TARGET) {
+        if (i == 0 && pipeline->nests_sources &&
+            input->role == LINEAGE_SOURCE && t->hidden->kind == HIDDEN_FIELD) {
+            trace_nested(t, from->node->name, trace_step(t, at, out->to, true));
+        } else if (out->role == LINEAGE_TARGET) {
             trace_produced(
                 t, trace_step(t, at, out->to, !pipeline->has_processor));
         } else if (out->role == LINEAGE_STATE ||

@@ -294,13 +294,15 @@ static bool leaks_must_hide(struct leaks *leaks,
     return must;
 }
 
-/* A name that neither the script nor the mask has may be data, and becomes *.
- */
+/* A name that is not from the script, the mask or the source's name may be
+ * data, and becomes *. */
 static const char *leaks_place_text(struct leaks_place at, struct str field,
+                                    struct str source,
                                     const struct look_plugin *plugin,
                                     struct arena *arena)
 {
-    const char *known = arena_printf(arena, ".%s.", field.ptr).ptr;
+    const char *known =
+        arena_printf(arena, ".%s.%s.", source.ptr, field.ptr).ptr;
     const char *shown = "";
 
     if (at.path.len == 0 && at.part != LEAKS_HEADER) {
@@ -362,7 +364,8 @@ static void leaks_report(struct leaks *leaks, struct leaks_place at,
         "the processor puts the masked \"%s\" of %s into %s of %s, where no "
         "mask hides it: leave it out in the script%s",
         field.ptr, secret->guard.ptr,
-        leaks_place_text(at, field, report->plugin, arena), at.target->name.ptr,
+        leaks_place_text(at, field, secret->guard, report->plugin, arena),
+        at.target->name.ptr,
         at.part == LEAKS_VALUE && at.path.len > 0 ? ", or mask that field there"
                                                   : "");
     if (map_put(&report->seen, text, left) == NULL) {

@@ -45,6 +45,7 @@ struct probe {
     struct lookup_table *loading; /* the lookup that is being read */
     unsigned partial_lookups;     /* a bit for each */
     struct store *state;
+    size_t state_bytes_max; /* with the shares of the sources so far */
     struct leaks leaks;
     struct probe_faults certain;
     struct probe_faults if_whole; /* these count if the state is the worker's */
@@ -212,7 +213,8 @@ static bool probe_take_record(struct look_feed *feed,
             result.emits[i].record.timestamp <= input->timestamp_ms;
     }
     probe->is_stopped = !probe_count(probe, &result, false);
-    return !probe->is_stopped;
+    return !probe->is_stopped &&
+           store_bytes(probe->state) <= probe->state_bytes_max;
 }
 
 static bool probe_take_copy(struct look_feed *feed,
@@ -436,6 +438,8 @@ static void probe_feed_sources(struct probe *probe,
          !probe->is_stopped && i < probe->pipeline->sources_count; i++) {
         struct str name = probe->pipeline->sources[i];
 
+        probe->state_bytes_max +=
+            (size_t)(PROBE_STATE_BYTES / probe->pipeline->sources_count);
         if (inputs->sources[i] == NULL) {
             continue;
         }

@@ -325,7 +325,8 @@ static int32_t load_flags(const struct plugin_manifest *manifest)
         [PLUGIN_ON_PRODUCE] = ATTACHMENT_HAS_ON_PRODUCE,
         [PLUGIN_ON_FETCH] = ATTACHMENT_HAS_ON_FETCH,
         [PLUGIN_ENCODE] = ATTACHMENT_HAS_CODEC};
-    int32_t flags = manifest->needs_state ? ATTACHMENT_HAS_STATE : 0;
+    int32_t flags = (manifest->needs_state ? ATTACHMENT_HAS_STATE : 0) |
+                    (manifest->nests_sources ? ATTACHMENT_NESTS_SOURCES : 0);
 
     for (unsigned i = 0; i < PLUGIN_HOOKS; i++) {
         flags |= (manifest->hooks & PLUGIN_BIT(i)) != 0 ? of_hook[i] : 0;

@@ -63,7 +63,8 @@ enum attachment_flag {
     /* Settings. */
     ATTACHMENT_ALLOWS_KEY_CHANGE = 8,
     ATTACHMENT_ALLOWS_UNASSIGNED = 16,
-    ATTACHMENT_HAS_STATE = 32, /* a processor with needs = { "state" } */
+    ATTACHMENT_HAS_STATE = 32,     /* a processor with needs = { "state" } */
+    ATTACHMENT_NESTS_SOURCES = 64, /* as its manifest says */
 };
 
 struct attachment {

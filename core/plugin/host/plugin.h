@@ -89,6 +89,7 @@ struct plugin_manifest {
     unsigned hooks; /* PLUGIN_BIT() of each hook that it has after init() */
     bool takes_null_values;
     bool is_for_views;
+    bool nests_sources;
     bool reads_only_json;
     bool needs_state;
     struct str name; /* that of the file, where it says none */

@@ -70,6 +70,9 @@ const struct manifest_key manifest_keys[] = {
     {"on_due", "function", "fun(key: string, value: any)?",
      "Called when an entry of the state is due and was deleted.",
      PLUGIN_PROCESSOR},
+    {"nests_sources", "boolean", "boolean?",
+     "Whether its first target gets each value under its source's name.",
+     PLUGIN_PROCESSOR},
     {"route", "function", "tidemark.Route",
      "Called for each record of a queue, and after each failed delivery.",
      PLUGIN_ROUTER},
@@ -289,6 +292,11 @@ static void manifest_views_only(struct manifest *m)
     m->out->is_for_views = lua_toboolean(m->lua, -1);
 }
 
+static void manifest_nests_sources(struct manifest *m)
+{
+    m->out->nests_sources = lua_toboolean(m->lua, -1);
+}
+
 static const struct {
     const char *key;
     void (*read)(struct manifest *m);
@@ -303,6 +311,7 @@ static const struct {
     {"requires", manifest_requires},
     {"null_values", manifest_null_values},
     {"views_only", manifest_views_only},
+    {"nests_sources", manifest_nests_sources},
 };
 
 /* --- all of it --- */

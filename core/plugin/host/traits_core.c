@@ -98,7 +98,8 @@ struct str traits_find_new_key(struct str source)
         /* A released plugin may have an option or a field with such a name. */
         if (!is_inherited &&
             ((str_eq(key, STR_LIT("hides")) && traits_read_hides(at).hides) ||
-             (str_eq(key, STR_LIT("json_only")) &&
+             ((str_eq(key, STR_LIT("json_only")) ||
+               str_eq(key, STR_LIT("nests_sources"))) &&
               (lexer_is_word(&value, "true") ||
                lexer_is_word(&value, "false"))))) {
             return key;

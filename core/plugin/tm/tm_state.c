@@ -112,7 +112,7 @@ static int tm_state_set(lua_State *lua)
                                     tm_state_read_key(lua, "tm.state.set: key"),
                                 .due_ms = STORE_NEVER};
     size_t bytes_max = MIN(
-        MAX(2 * tm_call_record_bytes(call), (size_t)PROCESSOR_ENTRY_BYTES_MAX),
+        MAX(4 * tm_call_record_bytes(call), (size_t)PROCESSOR_ENTRY_BYTES_MAX),
         (size_t)STATE_LARGE_ENTRY_BYTES);
     struct store_entry old;
 
@@ -130,7 +130,10 @@ static int tm_state_set(lua_State *lua)
     } else if (!store_get(state, entry.key, &old)) {
         return 0;
     }
-    if (entry.key.len + entry.value.len > bytes_max) {
+    /* The call of a small record may change the entry of a large one. */
+    if (entry.key.len + entry.value.len > bytes_max &&
+        !(store_get(state, entry.key, &old) &&
+          entry.value.len <= old.value.len)) {
         return luaL_error(lua,
                           "tm.state.set: key and value have more than %d "
                           "bytes; spread the data over several keys",

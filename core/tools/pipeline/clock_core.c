@@ -4,7 +4,8 @@
 enum {
     CLOCK_OLD_MS = 60000,
     CLOCK_QUIET_MS = 2000,
-    CLOCK_PATIENCE_MS = 3000,
+    CLOCK_STEP_RECORDS = 100,
+    CLOCK_JUMP_MS = 1000,
     CLOCK_NO_TIMESTAMP = -1
 };
 
@@ -13,18 +14,40 @@ bool clock_is_old(int64_t time_ms, int64_t wall_ms)
     return time_ms < wall_ms - CLOCK_OLD_MS;
 }
 
-/* The timestamp of a stray record is ahead of over a quarter of those behind
- * it. Their minimum would not do: one device with a slow clock could hold it
- * for ever. */
-static bool clock_is_stray(const int64_t *times, size_t count)
+/* A stray timestamp is ahead of over a quarter of the next 100 records, or of
+ * the next 200, and so on. Their minimum would not do: one device with a slow
+ * clock could hold it for ever. */
+static bool clock_is_stray(const int64_t *times, size_t followers)
 {
-    size_t followers = MIN(count - 1, (size_t)CLOCK_LOOKAHEAD);
     size_t older = 0;
 
-    for (size_t i = 1; i <= followers; i++) {
-        older += times[i] >= 0 && times[i] < times[0];
+    for (size_t i = 1; i <= followers;) {
+        size_t end = MIN(i + CLOCK_STEP_RECORDS - 1, followers);
+
+        for (; i <= end; i++) {
+            /* As unsigned, a missing timestamp is not older. */
+            older += (uint64_t)times[i] < (uint64_t)times[0];
+        }
+        if (older > end / 4) {
+            return true;
+        }
     }
-    return older > followers / 4;
+    return false;
+}
+
+/* Whether the partition has reached the first of these timestamps. */
+static bool clock_trusts(const struct clock_partition *part,
+                         const int64_t *times, size_t count, int64_t wall_ms)
+{
+    size_t followers;
+
+    if (times[0] < 0 || times[0] <= part->newest_ms || times[0] > wall_ms) {
+        return false;
+    }
+    /* Only a jump is worth the look at many records. */
+    followers = part->newest_ms < times[0] - CLOCK_JUMP_MS ? CLOCK_LOOKAHEAD
+                                                           : CLOCK_STEP_RECORDS;
+    return !clock_is_stray(times, MIN(followers, count - 1));
 }
 
 /* A record that arrives within `grace` of its timestamp is at most that much
@@ -33,14 +56,15 @@ static bool clock_is_stray(const int64_t *times, size_t count)
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
                       size_t count, int64_t wall_ms)
 {
-    int64_t time_ms = MIN(MAX(times[0], CLOCK_NO_TIMESTAMP), wall_ms);
     /* No record follows that could show a stray timestamp in an import. */
     bool is_unproven = count == 1 && wall_ms < part->quiet_at_ms &&
-                       !clock_is_old(time_ms, wall_ms);
+                       !clock_is_old(times[0], wall_ms);
 
-    part->next_ms = time_ms > part->newest_ms && !clock_is_stray(times, count)
-                        ? time_ms
-                        : part->newest_ms;
+    if (times[0] < 0) {
+        part->newest_ms = MAX(part->newest_ms, CLOCK_NO_TIMESTAMP);
+    }
+    part->next_ms =
+        clock_trusts(part, times, count, wall_ms) ? times[0] : part->newest_ms;
     if (!is_unproven) {
         part->newest_ms = part->next_ms;
     }

@@ -14,7 +14,10 @@
 
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
-enum { CLOCK_LOOKAHEAD = 100 }; /* the records that judge a timestamp */
+enum {
+    CLOCK_LOOKAHEAD = 1000,   /* the most records that judge a timestamp */
+    CLOCK_PATIENCE_MS = 3000, /* with a partition that does not move */
+};
 
 struct clock_partition {
     int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */

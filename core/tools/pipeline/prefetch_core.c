@@ -5,13 +5,45 @@
 
 enum {
     PREFETCH_CAPACITY_MIN = 16,
-    PREFETCH_OVERHEAD_BYTES = 48, /* malloc's share, and the two arrays */
+    PREFETCH_OVERHEAD_BYTES = 32, /* of a record, in the two arrays */
+    PREFETCH_BLOCK_BYTES = 8 << 10,
+};
+
+/* Holds records that follow each other. A malloc for each would slow a simple
+ * pipeline by a fifth. */
+struct prefetch_block {
+    struct prefetch_block *next;
+    size_t count; /* of those that are left */
+    size_t used_bytes;
+    size_t bytes;
+    char room[];
 };
 
 static size_t prefetch_size_of(const struct record *record)
 {
-    return sizeof(struct prefetched) + record->key.len + record->value.len +
-           record->headers.len;
+    size_t bytes = sizeof(struct prefetched) + record->key.len +
+                   record->value.len + record->headers.len;
+
+    return (bytes + sizeof(int64_t) - 1) / sizeof(int64_t) * sizeof(int64_t);
+}
+
+static void *prefetch_allocate(struct prefetch *queue, size_t bytes)
+{
+    struct prefetch_block *block = queue->newest;
+
+    if (block == NULL || block->bytes - block->used_bytes < bytes) {
+        size_t room =
+            bytes > PREFETCH_BLOCK_BYTES / 8 ? bytes : PREFETCH_BLOCK_BYTES;
+
+        block = mem_alloc(sizeof(*block) + room);
+        *block = (struct prefetch_block){.bytes = room};
+        *(queue->newest == NULL ? &queue->oldest : &queue->newest->next) =
+            block;
+        queue->newest = block;
+    }
+    block->count++;
+    block->used_bytes += bytes;
+    return block->room + block->used_bytes - bytes;
 }
 
 /* Moves the records to arrays that they fill by half. */
@@ -49,7 +81,7 @@ void prefetch_push(struct prefetch *queue, const struct prefetched *record,
                    int64_t timestamp_ms)
 {
     size_t bytes = prefetch_size_of(&record->record);
-    struct prefetched *copy = mem_alloc(bytes);
+    struct prefetched *copy = prefetch_allocate(queue, bytes);
     char *room = (char *)(copy + 1);
 
     *copy = *record;
@@ -68,10 +100,15 @@ void prefetch_push(struct prefetch *queue, const struct prefetched *record,
 void prefetch_pop(struct prefetch *queue)
 {
     struct prefetched *first = queue->records[queue->first++];
+    struct prefetch_block *block = queue->oldest;
 
     queue->count--;
     queue->bytes -= prefetch_size_of(&first->record) + PREFETCH_OVERHEAD_BYTES;
-    mem_free(first);
+    if (--block->count == 0) {
+        queue->oldest = block->next;
+        queue->newest = block->next == NULL ? NULL : queue->newest;
+        mem_free(block);
+    }
 }
 
 void prefetch_fini(struct prefetch *queue)

@@ -16,6 +16,8 @@ struct prefetch {
     size_t count;
     size_t bytes; /* of its memory */
     /* Private. The records are those from `first` on. */
+    struct prefetch_block *oldest; /* their memory, as a list */
+    struct prefetch_block *newest;
     struct prefetched **records;
     int64_t *times;
     size_t first;

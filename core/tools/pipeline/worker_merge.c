@@ -4,8 +4,8 @@
  * The next record is the oldest of all partitions, so a backlog needs no more
  * state than it did live. The merge waits for a partition whose next records
  * can be fetched. Only a backlog waits for a partition that is stalled by a
- * transaction or an import: for a moment, or while the state is large. Such a
- * partition still holds the clock, so no result depends on the order. */
+ * transaction, an import or a fault: for a moment, or while the state is large.
+ * Such a partition still holds the clock, so no result depends on the order. */
 #include "tools/pipeline/worker_private.h"
 
 #include "tools/cli/input.h"
@@ -14,11 +14,12 @@
 
 enum {
     /* The partitions share this, within the next two limits for each. */
-    MERGE_SHARED_BYTES = 16 << 20,
+    MERGE_SHARED_BYTES = 32 << 20,
     MERGE_SHARE_BYTES_MIN = 16 << 10,
     MERGE_SHARE_BYTES_MAX = 1 << 20,
-    MERGE_BATCHES_BYTES = 32 << 20, /* beyond it, batches are taken in parts */
+    MERGE_BATCHES_BYTES = 48 << 20, /* beyond it, batches are taken in parts */
     MERGE_BYTES_MAX = 64 << 20,     /* beyond it, no partition is awaited */
+    MERGE_BACKLOG_RECORDS = 1000, /* fewer old records do not wait for others */
 };
 
 /* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
@@ -38,12 +39,20 @@ static int64_t merge_read_wall_ms(struct merge *merge)
     return merge->wall_ms;
 }
 
-/* Whether its share of the memory is used. A second record can show that the
- * first has a stray timestamp. */
-static bool merge_is_full(const struct merge *merge,
-                          const struct worker_input *input)
+/* Whether it has so many bytes. A second record can show that the first has a
+ * stray timestamp. */
+static bool merge_has(const struct worker_input *input, size_t bytes)
 {
-    return input->queue.bytes >= merge->share_bytes && input->queue.count > 1;
+    return input->queue.bytes >= bytes && input->queue.count > 1;
+}
+
+/* It is filled to its share, but only from half of that, so each fetch brings
+ * many records. */
+static bool merge_has_room(const struct merge *merge,
+                           const struct worker_input *input)
+{
+    return !merge_has(input, merge->share_bytes / 2) &&
+           merge->bytes < MERGE_BYTES_MAX;
 }
 
 /* receiver_cb. A batch that is taken in parts is fetched and unpacked again. */
@@ -59,7 +68,11 @@ static bool merge_take(void *arg, const struct receiver_record *record)
                                        input->fetched->epoch},
                   record->timestamp_ms);
     merge->bytes += input->queue.bytes;
-    if (merge_is_full(merge, input) &&
+    /* Only one partition of an answer gets a batch beyond this size. */
+    source->receiver->partition_bytes =
+        MAX(source->receiver->partition_bytes,
+            MIN(record->batch->bytes, 2 * MERGE_SHARE_BYTES_MAX));
+    if (merge_has(input, merge->share_bytes) &&
         (record->offset == batch_last_offset(record->batch) ||
          merge->bytes >= MERGE_BATCHES_BYTES)) {
         input->fetched->end = input->fetched->position;
@@ -113,15 +126,28 @@ void worker_merge_close(struct worker *worker)
     }
 }
 
-/* Whether a fetch must come before its next record is known and judged. */
-static bool merge_must_fetch(const struct merge *merge,
-                             const struct worker_input *input)
+static bool merge_has_unfetched(const struct worker_input *input)
 {
-    const struct receiver_partition *part = input->fetched;
+    return input->fetched->asked_ms == 0 ||
+           input->fetched->position < input->fetched->stable_end;
+}
 
-    return (part->asked_ms == 0 || part->position < part->stable_end) &&
-           input->queue.count <= CLOCK_LOOKAHEAD &&
-           !merge_is_full(merge, input) && merge->bytes < MERGE_BYTES_MAX;
+/* Whether a fetch must come before its next record is known and judged. A
+ * partition that cannot be read must not stop the others. */
+static bool merge_must_fetch(const struct merge *merge,
+                             struct worker_input *input)
+{
+    if (!merge_has_unfetched(input) || input->queue.count > CLOCK_LOOKAHEAD ||
+        !merge_has_room(merge, input)) {
+        input->awaited_ms = 0;
+        return false;
+    }
+    if (input->awaited_ms == 0 ||
+        input->awaited_position != input->fetched->position) {
+        input->awaited_ms = client_now_ms();
+        input->awaited_position = input->fetched->position;
+    }
+    return merge->fetched_ms - input->awaited_ms < CLOCK_PATIENCE_MS;
 }
 
 /* Gives the partition its place in the merge. While it must fetch, that is the
@@ -149,8 +175,8 @@ void worker_merge_note_fetch(struct worker *worker)
 {
     struct merge *merge = &worker->merge;
     int64_t wall_ms = merge_read_wall_ms(merge);
-    int64_t now_ms = client_now_ms();
 
+    merge->fetched_ms = client_now_ms();
     for (struct worker_input *at = merge->inputs;
          at < merge->inputs + merge->count; at++) {
         const struct receiver_partition *part = at->fetched;
@@ -158,7 +184,7 @@ void worker_merge_note_fetch(struct worker *worker)
         at->clock->is_at_end =
             part->asked_ms != 0 && part->position >= part->high_watermark;
         at->clock->end = part->high_watermark;
-        at->clock->asked_ms = wall_ms - (now_ms - part->asked_ms);
+        at->clock->asked_ms = wall_ms - (merge->fetched_ms - part->asked_ms);
         merge_place(merge, at);
     }
 }
@@ -193,15 +219,21 @@ void worker_merge_begin_round(struct worker *worker)
         store_bytes(worker->state.store) > worker_state_room_bytes(worker) / 2;
 }
 
+/* With all memory in use, the stalled partition cannot be fetched. */
 static bool merge_is_stalled(const struct merge *merge,
-                             const struct clock_partition *clock)
+                             const struct worker_input *input)
 {
-    bool is_old =
-        clock->next_ms >= 0 && clock_is_old(clock->next_ms, merge->wall_ms);
+    int64_t next_ms = input->clock->next_ms;
+    bool is_old = next_ms >= 0 && clock_is_old(next_ms, merge->wall_ms);
+    bool is_backlog;
 
-    return clock->next_ms > merge->stall_ms &&
-           (merge->is_tight ? is_old || !clock->is_at_end
-                            : is_old && merge->is_patient);
+    if (next_ms <= merge->stall_ms || merge->bytes >= MERGE_BYTES_MAX) {
+        return false;
+    }
+    is_backlog = merge_has_unfetched(input) ||
+                 input->queue.count > MERGE_BACKLOG_RECORDS;
+    return merge->is_tight ? is_old || is_backlog
+                           : is_old && is_backlog && merge->is_patient;
 }
 
 struct worker_input *worker_merge_next(const struct worker *worker)
@@ -211,7 +243,7 @@ struct worker_input *worker_merge_next(const struct worker *worker)
         first == NULL ? NULL : container_of(first, struct worker_input, place);
 
     return input == NULL || input->must_fetch ||
-                   merge_is_stalled(&worker->merge, input->clock)
+                   merge_is_stalled(&worker->merge, input)
                ? NULL
                : input;
 }
@@ -232,10 +264,8 @@ int worker_merge_prepare_fetch(struct worker *worker)
 
     for (struct worker_input *at = merge->inputs;
          at < merge->inputs + merge->count; at++) {
-        bool waits =
-            merge_is_full(merge, at) || merge->bytes >= MERGE_BYTES_MAX;
-
-        at->fetched->end = waits ? at->fetched->position : RECEIVER_NO_END;
+        at->fetched->end =
+            merge_has_room(merge, at) ? RECEIVER_NO_END : at->fetched->position;
     }
     /* A leader has one fetch at a time, and may soon be asked for more. */
     return merge->bytes > 0 ? CLOCK_WAIT_MS_MIN

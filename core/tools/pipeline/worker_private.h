@@ -30,6 +30,10 @@ struct worker_input {
     struct clock_partition *clock;
     struct heap_node place; /* in the merge */
     bool must_fetch;        /* before the merge can go on */
+    /* Since when fetches have not moved it from this position; 0: none is due.
+     */
+    int64_t awaited_ms;
+    int64_t awaited_position;
 };
 
 /* A topic or view of `from`. */
@@ -57,7 +61,8 @@ struct merge {
     bool is_patient;
     bool is_tight; /* timers must free room before a backlog adds state */
     struct wall_core wall;
-    int64_t wall_ms; /* as last read */
+    int64_t wall_ms;    /* as last read */
+    int64_t fetched_ms; /* client_now_ms() after the last fetch */
 };
 
 /* A topic that the worker writes. */

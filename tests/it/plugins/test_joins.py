@@ -116,7 +116,8 @@ def test_records_come_in_the_order_of_their_timestamps(op):
 
 @pytest.mark.slow(cover="shift")
 @pytest.mark.parametrize("is_stray", [
-    lambda i: i == 10, lambda i: i % 10 == 3], ids=["one", "a tenth"])
+    lambda i: i == 10, lambda i: i % 10 == 3, lambda i: 10 <= i < 300],
+    ids=["one", "a tenth", "a run"])
 @pytest.mark.parametrize("shift", [23 * HOUR, 49 * HOUR // 2, -99 * HOUR])
 def test_stray_timestamps_hold_up_nothing(op, is_stray, shift):
     op.apply(TOPICS)
@@ -283,6 +284,36 @@ def test_the_fetched_records_of_many_partitions_stay_bounded(op):
     assert peak_kib < 150 << 10 or os.environ.get("SAN")
 
 
+@pytest.mark.slow
+def test_large_records_that_fill_the_state_stop_it_with_the_reason(op):
+    config = "topics = { a = { partitions = 100 }, out = {} }\n"
+    op.apply(config)
+    op.send("a", *(at(i, "x" * 800_000, f"k{i}") for i in range(300)))
+    op.apply(config + """pipelines = { p = { from = 'a', to = 'out',
+      memory = '40MiB', processor = { 'delay', by = '1h' } } }""")
+    assert "`memory`" in op.status(state="failing")["error"]
+
+
+def test_a_partition_that_cannot_be_read_stops_no_other(op):
+    config = """topics = { a = { partitions = 2 }, out = {} }
+      views = { v = { from = 'a', select = 'n', on_error = 'stop' } }\n"""
+    op.apply(config)
+    op.send("a", '{"n":0}', "broken", partition=0)
+    op.send("a", '{"n":1}', partition=1)
+    op.apply(config + "pipelines = { p = { from = 'v', to = 'out' } }")
+    op.status(records=2, lag=1)
+
+
+def test_large_records_are_joined_and_unmatched(op):
+    op.apply(TOPICS)
+    op.send("a", at(0, "x" * 600_000), at(1, f'"{"x" * 1_010_000}"', "paid"))
+    op.send("b", at(2, key="paid"))
+    op.apply(pipeline("{ 'join', within = '1s', unmatched = 'alone' }",
+                      targets="{ 'out', 'alone' }"))
+    assert len(op.values("out", 1)[0]) > 1_010_000
+    assert op.values("alone", 1) == ["x" * 600_000]
+
+
 def test_several_sources_wait_for_the_upgrade(tmp_path, start_broker):
     broker = start_broker(**{"cluster.max_feature_level": 9})
     (tmp_path / "config.lua").write_text(pipeline("nil"))
@@ -324,6 +355,14 @@ def test_the_plan_tries_a_join_on_both_sources(op):
     assert "tried on the last 3 records: 1 to out, 1 to alone" in plan
     assert "reads a backlog of 3 records" in plan
     assert "warning" not in plan
+
+
+def test_a_large_first_source_leaves_the_trial_room_for_the_second(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i, "x" * 100_000, f"k{i}") for i in range(200)))
+    op.send("b", *(at(i, key=f"k{i}") for i in range(200)))
+    (op.path / "config.lua").write_text(pipeline("'join'"))
+    assert re.search(r"tried on .*: [1-9]\d* to out", op.run("plan", code=2))
 
 
 @pytest.mark.parametrize("config, words", [

@@ -182,6 +182,20 @@ def test_the_source_of_a_masked_copy_is_named(shop):
         ("User:ana", "its source")]
 
 
+def test_the_pairs_of_a_join_need_a_mask_with_the_name_of_the_source(shop):
+    config = EXEMPT + """topics.a, topics.alone = {}, masked()
+      topics.out.serializers = { { 'redact', mask = { '%s' } } }
+      pipelines.p = { from = { 'orders', 'a' }, to = { 'out', 'alone' },
+                      processor = { 'join', unmatched = 'alone' } }
+      allow { 'out', 'alone' }"""
+    assert announcements(shop.declare(config % "card").plan()) == [
+        ("User:ana", "orders -> pipeline p -> out")]
+    assert "warning:" not in shop.declare(config % "orders.card").apply()
+    shop.run("produce", "orders", "--keys", ":", ORDER)
+    shop.run("produce", "a", "--keys", ":", "k:1")
+    assert '"card":"***"' in shop.run("consume", "out", "--count", 1)
+
+
 def test_roles_denials_and_the_mode_open_paths_too(shop):
     shop.declare(EXEMPT + COPY + "allow('out', 'Role:bi')").apply()
     path = "orders -> pipeline p -> out"
