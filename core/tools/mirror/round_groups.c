@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/fingerprint.h"
+#include "base/shell_word.h"
 #include "metadata/model/pipeline_core.h"
 #include "tools/client/group_state.h"
 #include "wire/offset_commit.h"
@@ -158,7 +159,13 @@ static struct str round_find_member(struct round *round,
                : STR_NULL;
 }
 
-enum round_verdict { ROUND_COPIED, ROUND_BEHIND, ROUND_OWN, ROUND_VERDICTS };
+enum round_verdict {
+    ROUND_COPIED,
+    ROUND_BEHIND,
+    ROUND_OWN,
+    ROUND_OWN_BEHIND, /* the source's offset is higher than our own */
+    ROUND_VERDICTS,
+};
 
 /* Adds the offset to the commit if ours differs. */
 static enum round_verdict
@@ -178,7 +185,7 @@ round_copy_offset(struct round *round, const struct group_state *here,
 
     if (ours != NULL && ours->committed >= 0 &&
         ours->leader_epoch != MIRROR_OFFSET_EPOCH) {
-        return ROUND_OWN;
+        return ours->committed < offset ? ROUND_OWN_BEHIND : ROUND_OWN;
     }
     if (part->committed < 0) {
         return ROUND_COPIED;
@@ -230,7 +237,44 @@ struct round_topic *round_find_read(struct round *round, struct str name,
     return topic;
 }
 
-void round_note_standing(struct round *round, const struct round_topic *topic,
+/* A group that has moved here gets no warning: it rests at the source. */
+static void round_warn_of_split(struct round *round, struct round_topic *topic,
+                                const struct round_standing *it)
+{
+    enum { WARNINGS_MAX = 8 }; /* of a topic, to bound the round's row */
+    struct arena *arena = &round->arena;
+    const char *group = arena_str(arena, it->group).ptr;
+    int count = 0;
+
+    for (const struct mirror_fault *at = topic->warnings; at; at = at->next) {
+        count++;
+    }
+    if (count >= WARNINGS_MAX || !str_is_null(pipeline_of_group(it->group))) {
+        return;
+    }
+    round_warn(
+        round, &topic->warnings,
+        (struct mirror_fault){
+            .severity = MIRROR_WARNING,
+            .cause = "own_offsets",
+            .subject = group,
+            .text = arena_printf(
+                        arena,
+                        "group \"%s\" has its own offsets here, so the mirror "
+                        "no longer copies its progress from the source",
+                        group)
+                        .ptr,
+            .remedy = arena_printf(
+                          arena,
+                          "if that was a trial, stop it, run `tidemark group "
+                          "delete %s` here, and use another group id next "
+                          "time; if the group belongs here, stop it at the "
+                          "source or leave it out of the mirror's `groups`",
+                          shell_word(arena, it->group, "GROUP").ptr)
+                          .ptr});
+}
+
+void round_note_standing(struct round *round, struct round_topic *topic,
                          const struct round_standing *it)
 {
     struct arena *arena = &round->arena;
@@ -240,6 +284,9 @@ void round_note_standing(struct round *round, const struct round_topic *topic,
                           : arena_printf(arena, "%.*s (view %.*s)",
                                          STR_ARG(it->group), STR_ARG(it->read));
 
+    if (it->is_split) {
+        round_warn_of_split(round, topic, it);
+    }
     if (round->is_check) {
         JSON_ADD(
             &round->groups,
@@ -294,7 +341,8 @@ static void round_copy_topic(struct round *round, struct round_group *group,
                          group->commit.topics_count) = commit;
     }
     it.is_behind = has[ROUND_BEHIND];
-    it.is_own = has[ROUND_OWN];
+    it.is_own = has[ROUND_OWN] || has[ROUND_OWN_BEHIND];
+    it.is_split = has[ROUND_OWN_BEHIND] || (it.is_own && group->is_active);
     round_note_standing(round, topic, &it);
 }
 

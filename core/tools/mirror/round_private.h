@@ -132,11 +132,12 @@ struct round_standing {
     uint64_t hash;     /* of its offsets there */
     bool is_pending;
     bool is_behind;
-    bool is_own; /* it has committed here */
+    bool is_own;   /* it has committed here */
+    bool is_split; /* and yet it is further at the source, or works there */
 };
 
-/* Adds its row to a check. */
-void round_note_standing(struct round *round, const struct round_topic *topic,
+/* Adds its row to a check, and its warning to the topic. */
+void round_note_standing(struct round *round, struct round_topic *topic,
                          const struct round_standing *standing);
 
 /* Adds to a check that readers would lack something. topic: may be null. */

@@ -98,6 +98,8 @@ static void queues_copy_partition(
     if (ours != NULL && ours->start_offset >= 0 &&
         ours->leader_epoch != MIRROR_OFFSET_EPOCH) {
         it->is_own = true;
+        it->is_split |= !str_is_null(it->member) ||
+                        ours->start_offset < MIN(in->start_offset, our_end);
         return;
     }
     if (our_end < 0 || queues_may_diverge(topic, in->partition_index)) {

@@ -56,7 +56,9 @@ def test_a_reset_follows_until_the_queue_works_here(tmp_path, start_broker):
     assert waiting_jobs(standby, 5) == [15, 16, 17, 18, 19]
     main.run("group", "reset", "mail", "--topic", "jobs", "--to", "end",
              "--yes")
-    assert check(standby, "jobs")[1]["mail"]["kept_own"]
+    row, groups = check(standby, "jobs")
+    assert groups["mail"]["kept_own"]
+    assert [w["cause"] for w in row["warnings"]] == ["own_offsets"]
     assert waiting_jobs(standby, 5) == [15, 16, 17, 18, 19]
 
 

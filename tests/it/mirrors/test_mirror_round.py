@@ -7,6 +7,7 @@ import pytest
 import share
 from launcher import Broker
 
+import calls
 from mirror_round import check, commit, fill, stored
 from mirrors import Site, await_same, setting, starter
 from pipelines import SUM
@@ -92,6 +93,32 @@ def test_a_group_keeps_its_own_offsets_over_a_restart(both, topic):
     for group, offset in wanted.items():
         assert stored(new, group, topic)[0] == offset
         assert groups[group]["kept_own"] == (offset != 8)
+
+
+def test_a_trial_that_stops_the_copying_of_offsets_is_reported(both, topic):
+    old, new = both
+
+    def warned() -> set[str]:
+        return {warning["subject"]
+                for warning in check(new, topic)[0].get("warnings", [])}
+
+    for group, here in ("g.moved", 6), ("g.tried", 4), ("g.busy", 9):
+        commit(old, group, topic, 3)
+        commit(new, group, topic, here)
+    assert not warned()
+    commit(old, "g.tried", topic, 5)
+    join(old, "g.busy", topic)
+    assert warned() == {"g.tried", "g.busy"}
+    remedy = "`tidemark group delete g.tried` here"
+    until(lambda: remedy in new.run("mirror", "status"))
+    until(lambda: any(remedy in row["remedy"] for row in calls.ask(
+        f"{new.data}/admin.sock", {"verb": "live.problems"})
+        if "remedy" in row))
+    assert remedy in new.run("doctor", code=1)
+    for group in "g.tried", "g.busy":
+        new.run("group", "delete", group, "--yes")
+    assert not warned()
+    assert stored(new, "g.tried", topic)[0] == 5
 
 
 def test_a_copy_does_not_reset_a_share_group(both, topic):
