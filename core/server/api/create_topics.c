@@ -1,8 +1,9 @@
 /* create_topics.c - the CreateTopics request (api key 19).
  *
  * Each topic is one change of the metadata; they go side by side, and fail one
- * by one. A topic is answered once its partitions serve. A name that the
- * request has twice is refused and answered once, as Kafka does it.
+ * by one. A topic is answered once its partitions serve, and it has the
+ * plugins that the config declares for it. A name that the request has twice is
+ * refused and answered once, as Kafka does it.
  *
  * Source: KIP-4, KIP-464 (defaults), KIP-525 (what became of it), KIP-516. */
 #include "server/api/configs.h"
@@ -20,6 +21,7 @@ struct create_topics_item {
     struct topic_create create;
     struct topic_create_spec spec;
     struct create_topics_response_topic *out;
+    struct call plugins; /* waits for the topic's declared plugins */
 };
 
 struct create_topics {
@@ -126,17 +128,42 @@ static void create_topics_answer(struct create_topics_item *item,
     create_topics_answer_configs(r, &item->create, out);
 }
 
+static void create_topics_await_plugins(struct call *call)
+{
+    const struct create_topics_item *item =
+        container_of(call, struct create_topics_item, plugins);
+    const struct create_topics *c = item->create_topics;
+    const struct api_options *options = &c->r->api->options;
+
+    if (item->out->error_code == 0 && !c->body.validate_only &&
+        options->await_auto_create != NULL) {
+        options->await_auto_create(options->arg, item->spec.name, call);
+    } else {
+        call_return(call);
+    }
+}
+
+static void create_topics_done(struct call *call)
+{
+    struct create_topics *c =
+        container_of(call, struct create_topics_item, plugins)->create_topics;
+
+    if (--c->pending == 0) {
+        flow_resume(&c->r->flow, ERR_NONE);
+    }
+}
+
 static void create_topics_changed(struct controller_change *change)
 {
     struct create_topics_item *item =
         container_of(change, struct create_topics_item, create.change);
-    struct create_topics *c = item->create_topics;
+    struct controller *controller = change->controller;
 
     create_topics_answer(item, change);
     controller_change_end(change);
-    if (--c->pending == 0) {
-        flow_resume(&c->r->flow, ERR_NONE);
-    }
+    item->plugins.run = create_topics_await_plugins;
+    item->plugins.done = create_topics_done;
+    call_start(&item->plugins, controller_loop(controller));
 }
 
 /* The wire's lists as the spec has them. */

@@ -55,7 +55,7 @@ struct reload {
     int32_t awaited_level; /* that some declarations need; 0: none */
     bool awaits_source;    /* of a mirror, for the declared schemas */
     bool is_wanted;        /* a SIGHUP waits */
-    struct map created;    /* names of auto-created topics that wait */
+    struct map created;    /* names of clients' new topics that wait */
     struct list waiters;
     struct list creators; /* waiters whose topics are in created */
     int64_t next_note_ms;
@@ -505,7 +505,7 @@ static void reload_secure(struct reload *reload)
     reconcile_start(&options);
 }
 
-/* --- auto-created topics --- */
+/* --- topics that clients create --- */
 
 static void reload_attached(void *arg, const struct reconcile_result *result)
 {
@@ -516,6 +516,22 @@ static void reload_attached(void *arg, const struct reconcile_result *result)
             env_now_ms(reload->options.env) + RELOAD_PREPARE_RETRY_MS;
     }
     reload_end(reload);
+}
+
+static bool reload_has_serializers(const struct settings_topic *wanted)
+{
+    return wanted != NULL && !wanted->absent && wanted->serializers != NULL &&
+           wanted->serializers->count > 0;
+}
+
+static bool reload_declares_plugins(const struct reload *reload,
+                                    struct str topic)
+{
+    const struct settings_topic *wanted =
+        settings_find_topic(reload_applied(reload), topic);
+
+    return reload_has_serializers(wanted) ||
+           (wanted != NULL && settings_has_partitioners(wanted));
 }
 
 bool reload_prepare_auto_create(struct reload *reload,
@@ -534,8 +550,7 @@ bool reload_prepare_auto_create(struct reload *reload,
         return view->absent;
     }
     settings_create_add_partitioner(wanted, arena, spec);
-    if (wanted == NULL || wanted->absent || wanted->serializers == NULL ||
-        wanted->serializers->count == 0 ||
+    if (!reload_has_serializers(wanted) ||
         topics_find_lineup(&state->topics, topic) != NULL) {
         return true;
     }
@@ -546,22 +561,19 @@ bool reload_prepare_auto_create(struct reload *reload,
     return false;
 }
 
-/* A topic from CreateTopics is as its client wanted it. It gets the declared
- * partitioner only when the config is read again. */
+/* A topic from CreateTopics has the partitions and configs that its client
+ * wanted, and gets the declared plugins here. */
 static void reload_on_applied(struct controller_watch *watch,
                               const struct state_result *result)
 {
     struct reload *reload = container_of(watch, struct reload, watch);
     const struct topic *topic = result->topic_after;
-    const struct settings_topic *wanted;
 
     reload_on_level(watch);
-    if (result->type != COMMAND_CREATE_TOPIC || result->err != ERR_NONE ||
-        !str_eq(topic->source, STR_LIT("auto"))) {
-        return;
-    }
-    wanted = settings_find_topic(reload_applied(reload), topic->name);
-    if (wanted != NULL && settings_has_partitioners(wanted)) {
+    if (result->type == COMMAND_CREATE_TOPIC && result->err == ERR_NONE &&
+        (str_eq(topic->source, STR_LIT("auto")) ||
+         str_eq(topic->source, STR_LIT("client"))) &&
+        reload_declares_plugins(reload, topic->name)) {
         map_put(&reload->created, topic->name, reload);
         reload_next(reload);
     }
@@ -575,11 +587,7 @@ static void reload_return_call(void *call)
 void reload_await_auto_create(struct reload *reload, struct str topic,
                               struct call *call)
 {
-    const struct settings_topic *wanted =
-        settings_find_topic(reload_applied(reload), topic);
-
-    if (wanted == NULL || !settings_has_partitioners(wanted) ||
-        !reload->is_running) {
+    if (!reload_declares_plugins(reload, topic) || !reload->is_running) {
         call_return(call);
     } else {
         reload_add_waiter(&reload->creators, reload_return_call, call);

@@ -1,5 +1,5 @@
 /* reload.h - the occasions on which a broker acts on its own config: its start,
- * SIGHUP, and a declared topic that a client auto-creates.
+ * SIGHUP, and a declared topic that a client creates.
  *
  * They run one at a time; config/apply/reconcile.h makes the changes. SIGHUP
  * also sets cluster.peers, and logs the settings that need a restart. After a
@@ -49,8 +49,8 @@ const struct settings *reload_applied(const struct reload *reload);
 bool reload_prepare_auto_create(struct reload *reload,
                                 struct topic_create_spec *spec,
                                 struct arena *arena);
-/* Returns the call when this broker has attached the declared partitioner of an
- * auto-created topic, or has failed to; perhaps at once. */
+/* Returns the call when this broker has attached the declared plugins of a
+ * client's new topic, or has failed to; perhaps at once. */
 void reload_await_auto_create(struct reload *reload, struct str topic,
                               struct call *call);
 /* A running occasion ends first; no other begins. done: perhaps at once. */

@@ -107,6 +107,19 @@ def test_the_creating_client_needs_no_retry(new_cluster, level):
     assert_placed(cluster)
 
 
+def test_create_topics_waits_for_the_partitioner(new_cluster) -> None:
+    cluster = new_cluster(3, CONFIG)
+    for node in cluster:
+        node.spawn(**SLOW)
+    assert all(node.serves(60) for node in cluster)
+    cluster.wait_brokers()
+    delete_topic(cluster)
+    with cluster[2].connect() as connection:
+        calls.create(connection, "t", 2)
+    until("it is written", lambda: any(map(write_once, cluster)))
+    assert_placed(cluster)
+
+
 @pytest.mark.parametrize(("limit", "more"), [
     (3, ""), (5, "on_error = 'dead_letter'")])
 def test_no_topic_is_created_without_room_for_its_lanes(new_cluster, limit,

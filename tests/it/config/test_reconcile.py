@@ -206,6 +206,21 @@ def test_a_deleted_topic_is_auto_created_only_with_its_mask(own, how):
     assert own.stored() == [*APPLIED, ("old", "exists"), ("old", "redact")]
 
 
+def test_create_topics_answers_when_the_declared_plugins_run(own: Own) -> None:
+    own.config(OWN + f"topics.old.serializers = {{ {MASK} }}\n"
+               "topics.c = { partitions = 3, partitioner = 'last' }")
+    own.read_again("sighup")
+    own.apply_elsewhere()
+    own.delete("c")
+    with Connection(own.broker.bootstrap) as raw:
+        calls.create(raw, "old")
+        calls.append(raw, "old", records.batch([b'{"email":"a@b"}']))
+        calls.create(raw, "c", 5)
+        calls.append(raw, "c", records.batch([b"first"]))
+        assert calls.offsets(calls.fetch(raw, "c", partition=4)) == [0]
+    assert stored_values(own, "old") == [b'{"email":"***"}']
+
+
 def test_the_last_deletion_decides_whether_a_topic_returns(own):
     own.apply_elsewhere()
     own.apply_elsewhere("topics = { old = {} }")
