@@ -3,6 +3,7 @@
 #include "plugin/registry/registry_call.h"
 
 #include "base/mem.h"
+#include "base/trace.h"
 #include "io/loop/registry_work.h"
 #include "plugin/lua/watchdog.h"
 #include "plugin/registry/registry_settle.h"
@@ -239,6 +240,28 @@ static void calls_restart_writers(struct registry_calls *calls,
     }
 }
 
+/* The answer to a deletion has no room for a warning. */
+static void job_log_removed(const struct command_change_registry *change)
+{
+    int32_t count = 0;
+    int32_t id = 0;
+
+    for (int32_t i = 0; i < change->schemas_count; i++) {
+        if (str_is_null(change->schemas[i].text)) {
+            id = change->schemas[i].id;
+            count++;
+        }
+    }
+    if (count > 0) {
+        trace(TRACE_WARN,
+              "a client has permanently deleted %d schema%s id %d, so records "
+              "that use %s cannot be decoded; registering the same schema "
+              "again restores its id",
+              count, count == 1 ? "," : "s, such as", id,
+              count == 1 ? "it" : "them");
+    }
+}
+
 static void job_proposed(struct controller_change *change)
 {
     struct job *job = container_of(change, struct job, change);
@@ -246,6 +269,9 @@ static void job_proposed(struct controller_change *change)
 
     controller_change_end(change);
     if (err == ERR_NONE) {
+        if (job->answer.right == REGISTRY_DELETE) {
+            job_log_removed(job->answer.change);
+        }
         job->answer.change = NULL;
         /* The change is stored, so job_advance() must not deny it if the right
          * has been revoked meanwhile. */

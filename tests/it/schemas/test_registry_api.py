@@ -179,7 +179,8 @@ def test_a_deletion_is_soft_and_then_permanent(api, name):
     assert name in api.get("/subjects?deleted=true")
     assert api.get(f"/schemas/ids/{ids[2]}/schema") == grown(name, 3)
     assert api.call("DELETE", f"{subject}?permanent=true") == [1, 2, 4]
-    assert "deleted permanently" in api.get(f"/schemas/ids/{ids[2]}", 40403)
+    assert "deleted permanently: register the same schema again" in api.get(
+        f"/schemas/ids/{ids[2]}", 40403)
     assert api.register(name, grown(name, 4)) > ids[2]
     assert api.register(name, grown(name, 1)) == ids[0]
 

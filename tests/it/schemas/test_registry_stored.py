@@ -88,6 +88,15 @@ def test_any_user_reads_the_tables_and_the_audit_has_the_changes():
         "normalize true"}
 
 
+def test_the_loss_of_a_schema_is_logged_with_its_remedy(node: Node) -> None:
+    registry = AdminRegistry(node.data)
+    fill(registry)
+    warning, = (line for line in node.log.read_text().splitlines()
+                if "permanently deleted" in line)
+    assert "1 schema, id 3, so records" in warning
+    assert "registering the same schema again" in warning
+
+
 def test_a_backup_has_the_changes_during_its_run(node, tmp_path):
     folder, registry = tmp_path / "backup", AdminRegistry(node.data)
     registry.register("gone", A)

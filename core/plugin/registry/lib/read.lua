@@ -152,7 +152,8 @@ end
 local function need_schema(request)
     local schema = store.schema(versions.number(request.number) or 0)
     return schema and schema.text and schema
-        or errors.raise(40403, "schema %s %s", request.number, schema and "was deleted permanently" or "does not exist")
+        or errors.raise(40403, "schema %s %s", request.number,
+            schema and "was deleted permanently: register the same schema again to restore it" or "does not exist")
 end
 
 ---@param request registry.Request
