@@ -3,12 +3,15 @@
 #include "tools/client/ask.h"
 #include "tools/backup/backup.h"
 #include "tools/backup/restore.h"
+#include "tools/backup/store.h"
 #include "base/jsonwrite.h"
 #include "base/streams.h"
 #include "base/units.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/cluster/ops_commands.h"
+#include <limits.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -143,6 +146,30 @@ static bool backup_check_right(struct cli *cli)
            cli_check(cli, ERR_DENIED);
 }
 
+/* A volume that is not mounted looks like a folder without a backup. */
+static void backup_tell_volume(const char *folder)
+{
+    char path[PATH_MAX];
+    struct stat own;
+    struct stat above;
+    char *slash;
+
+    if (realpath(folder, path) == NULL || stat(path, &own) != 0) {
+        return;
+    }
+    while ((slash = strrchr(path, '/')) != NULL) {
+        *slash = '\0';
+        if (stat(slash == path ? "/" : path, &above) != 0 ||
+            above.st_dev != own.st_dev) {
+            *slash = '/';
+            break;
+        }
+    }
+    printf("This is a new backup, on the volume \"%s\". If you meant another "
+           "volume, delete the backup, mount that volume and run this again.\n",
+           path[0] == '\0' ? "/" : path);
+}
+
 int backup_verb(const struct args *args)
 {
     struct backup_options options = {.folder = args->operands[0],
@@ -152,6 +179,10 @@ int backup_verb(const struct args *args)
     struct report_summary summary = {0};
     struct backup_output out;
     struct cli cli = {.args = args};
+    bool is_new =
+        access(
+            arena_printf(args->arena, "%s/" STORE_MANIFEST, options.folder).ptr,
+            F_OK) != 0;
     enum err err;
 
     backup_read_limits(&cli, &options);
@@ -168,6 +199,9 @@ int backup_verb(const struct args *args)
     if (summary.began_ms > 0 && !out.is_json) {
         printf("This run copied %s.\n",
                units_size_about(args->arena, summary.copied_bytes));
+        if (is_new) {
+            backup_tell_volume(options.folder);
+        }
     }
     fflush(stdout);
     cli_check(&cli, err);

@@ -5,6 +5,7 @@ import shutil
 import signal
 import stat
 import time
+from pathlib import Path
 
 import pytest
 
@@ -56,6 +57,13 @@ def flip(path, position):
     data = bytearray(path.read_bytes())
     data[position] ^= 1
     path.write_bytes(data)
+
+
+def test_a_new_backup_names_its_volume(node: Node, folder: Path) -> None:
+    volume = next(filter(os.path.ismount, folder.resolve().parents))
+    command = "backup", folder, "--data", node.data
+    assert f'a new backup, on the volume "{volume}".' in run(*command).stdout
+    assert "new backup" not in run(*command).stdout
 
 
 def test_no_broker_starts_in_a_backup(node, folder):
