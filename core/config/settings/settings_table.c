@@ -372,8 +372,11 @@ const struct setting settings_scalars[] = {
     SETTING("security.oauth.jwks", TEXT, security.oauth.jwks, "", 1, 4000, NULL,
             "https://id.example/keys",
             "URL or file of the keys that sign tokens."),
-    SETTING("security.oauth.user_claim", TEXT, security.oauth.user_claim, "sub",
-            1, 255, NULL, "email", "The claim that names the user."),
+    SETTING(
+        "security.oauth.user_claim", TEXT, security.oauth.user_claim, "sub", 1,
+        255, NULL, "oid",
+        "The claim that names the user. Users who can edit it, as often with "
+        "email or preferred_username, can take another user's rights."),
     SETTING("security.oauth.roles_claim", TEXT, security.oauth.roles_claim, "",
             1, 255, NULL, "groups", "The claim that lists the user's roles."),
     SETTING("security.oauth.ca", TEXT, security.oauth.ca, "", 1, 4000, NULL,
