@@ -753,7 +753,7 @@ const struct setting settings_of_subject[SUBJECT_FIELDS] = {
 };
 
 const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
-    [PIPELINE_FIELD_FROM] = TEXTS("from", "{ \"orders\", \"payments\" }",
+    [PIPELINE_FIELD_FROM] = TEXTS("from", "{ \"orders\" }",
                                   "The sources: up to 8 topics or views."),
     [PIPELINE_FIELD_TO] = TEXTS("to", "{ \"items\", \"large\" }",
                                 "The targets: up to 64 topics."),
