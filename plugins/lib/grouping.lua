@@ -41,8 +41,8 @@ end
 ---@param timestamp integer
 ---@return tidemark.Verdict
 function grouping.late(timestamp)
-  return tm.dead_letter(("late: the results for its timestamp %s are written \z
-    already; raise `grace`"):format(tm.time.format(timestamp)))
+  return tm.dead_letter(("late: it was read %d s after its timestamp, when its \z
+    results were written already"):format((tm.time.now() - timestamp + 999) // 1000))
 end
 
 -- For a timestamp whose time to be due would overflow.

@@ -32,6 +32,15 @@ struct probe_faults {
     struct str nil_field;
 };
 
+/* Finds the records that a backlog's clock would have passed. */
+struct probe_order {
+    int32_t partition;
+    int64_t last_ms;
+    int64_t newest_ms; /* of two records in a row, so not a stray timestamp */
+    int32_t late;
+    int64_t behind_ms; /* the most of a late record */
+};
+
 struct probe {
     const struct pipeline *pipeline;
     struct look_feed feed;
@@ -47,6 +56,8 @@ struct probe {
     struct store *state;
     size_t state_bytes_max; /* with the shares of the sources so far */
     struct leaks leaks;
+    struct probe_order order;
+    struct str letter_reason; /* the first */
     struct probe_faults certain;
     struct probe_faults if_whole; /* these count if the state is the worker's */
     int32_t failures;             /* of all calls */
@@ -172,7 +183,9 @@ static bool probe_count(struct probe *probe,
     struct store_entry change;
 
     if (result->outcome == PROCESSOR_DEAD_LETTER) {
-        probe->out->dead_letters++;
+        if (probe->out->dead_letters++ == 0) {
+            probe->letter_reason = arena_str(probe->arena, result->reason);
+        }
     } else {
         probe->failures += result->outcome != PROCESSOR_DONE;
         probe_add_faults(probe, &probe->if_whole, result, is_timer, lacks_row);
@@ -195,6 +208,24 @@ static bool probe_count(struct probe *probe,
            (result->timeouts == 0 || result->outcome != PROCESSOR_FAILED);
 }
 
+static void probe_check_order(struct probe_order *order,
+                              const struct processor_input *input,
+                              int64_t due_ms)
+{
+    if (input->partition != order->partition) {
+        order->partition = input->partition;
+        order->last_ms = order->newest_ms = 0;
+    }
+    if (due_ms > 0 && due_ms <= order->newest_ms) {
+        order->late++;
+        order->behind_ms =
+            MAX(order->behind_ms, order->newest_ms - input->timestamp_ms);
+    }
+    order->newest_ms =
+        MAX(order->newest_ms, MIN(order->last_ms, input->timestamp_ms));
+    order->last_ms = input->timestamp_ms;
+}
+
 static bool probe_take_record(struct look_feed *feed,
                               const struct processor_input *input)
 {
@@ -208,6 +239,7 @@ static bool probe_take_record(struct look_feed *feed,
     }
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
+    probe_check_order(&probe->order, input, result.notes.asked_due_ms);
     for (int32_t i = 0; i < result.emits_count; i++) {
         probe->out->keeps_times[result.emits[i].target] |=
             result.emits[i].record.timestamp <= input->timestamp_ms;
@@ -382,6 +414,37 @@ static const char *probe_find_remedy(const struct probe *probe,
                : NULL;
 }
 
+/* For a script that groups by time. Its dead letters are missing in results. */
+static void probe_warn_of_lacking(const struct probe *probe,
+                                  struct plan_item *item)
+{
+    const struct plan_run *out = probe->out;
+    struct arena *arena = probe->arena;
+
+    if (probe->order.late > 0 && !probe->pipeline->starts_at_end) {
+        plan_warn(
+            arena, item,
+            arena_printf(arena,
+                         "%d of the last %d records follow newer ones in their "
+                         "partition, by up to %lld s, so they may be late and "
+                         "miss their results: "
+                         "raise `grace`, or load the history in the order of "
+                         "its timestamps",
+                         probe->order.late, out->records,
+                         (long long)(probe->order.behind_ms + 999) / 1000));
+    }
+    if (out->dead_letters > 0) {
+        plan_warn(
+            arena, item,
+            arena_printf(arena,
+                         "%d of the last %d records would be dead letters, and "
+                         "miss their results%s%s",
+                         out->dead_letters, out->records,
+                         probe->may_quote ? "; the first at " : "",
+                         probe->may_quote ? probe->letter_reason.ptr : ""));
+    }
+}
+
 static void probe_report(struct probe *probe, struct plan_item *item,
                          bool has_named_topic)
 {
@@ -423,6 +486,9 @@ static void probe_report(struct probe *probe, struct plan_item *item,
                           "the source withholds: correct that plugin, or read "
                           "through a view"));
     }
+    if (pipeline_asks_late(probe->pipeline)) {
+        probe_warn_of_lacking(probe, item);
+    }
     leaks_warn(&probe->leaks, &probe->plugin, item, arena);
     plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
 }
@@ -443,6 +509,7 @@ static void probe_feed_sources(struct probe *probe,
         if (inputs->sources[i] == NULL) {
             continue;
         }
+        probe->order.partition = -1;
         sample->context.topic = name;
         sample->context.decoder =
             plan_look_decoder(feed->look, inputs->sources[i]->topic->name);

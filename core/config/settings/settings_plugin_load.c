@@ -3,6 +3,7 @@
 #include "config/settings/settings_private.h"
 
 #include "metadata/model/pipeline_core.h"
+#include "plugin/host/traits_core.h"
 #include "plugin/attach/runner.h"
 #include "plugin/host/option_types.h"
 #include "plugin/host/review.h"
@@ -341,6 +342,10 @@ void settings_describe_plugin(struct settings_plugin *plugin,
     plugin->spec.version = arena_str(arena, manifest->version);
     plugin->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
     plugin->spec.flags |= load_flags(manifest);
+    if (manifest->needs_state &&
+        traits_asks_late(plugin->spec.files, plugin->spec.files_count)) {
+        plugin->spec.flags |= ATTACHMENT_ASKS_LATE;
+    }
     load_keep_secrets(plugin, arena, manifest);
     load_keep_tables(plugin, arena, manifest);
 }

@@ -65,6 +65,7 @@ enum attachment_flag {
     ATTACHMENT_ALLOWS_UNASSIGNED = 16,
     ATTACHMENT_HAS_STATE = 32,     /* a processor with needs = { "state" } */
     ATTACHMENT_NESTS_SOURCES = 64, /* as its manifest says */
+    ATTACHMENT_ASKS_LATE = 128,    /* its source has tm.state.is_late */
 };
 
 struct attachment {

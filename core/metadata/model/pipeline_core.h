@@ -71,7 +71,14 @@ static inline bool pipeline_has_state(const struct pipeline *pipeline)
     return (pipeline->processor.flags & ATTACHMENT_HAS_STATE) != 0;
 }
 
-/* The same for NAME.dlq. Every script may return tm.dead_letter(). */
+/* Whether its script tells late records from others, as `join` does. Its clock
+ * then also waits for earlier pipelines, and for producers after a start. */
+static inline bool pipeline_asks_late(const struct pipeline *pipeline)
+{
+    return (pipeline->processor.flags & ATTACHMENT_ASKS_LATE) != 0;
+}
+
+/* Whether it keeps NAME.dlq. Every script may return tm.dead_letter(). */
 static inline bool pipeline_has_dead_letters(const struct pipeline *pipeline)
 {
     return !str_is_null(pipeline->processor.plugin);

@@ -131,6 +131,16 @@ int traits_read_api(struct str source)
     return api;
 }
 
+bool traits_asks_late(const struct plugin_source_file *files, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (lexer_has_path(files[i].text, "tm.state.is_late")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *traits_find_new_api(const struct plugin_source_file *files,
                                 int32_t count)
 {

@@ -59,6 +59,7 @@ struct processor_notes {
     bool is_nil_in_record;    /* that nil came from record:json() */
     struct str missing_value; /* the error of api = 2, also without data */
     bool has_read_state;
+    int64_t asked_due_ms; /* of the last tm.state.is_late(); 0: none */
     bool is_late; /* the script has named a time that the clock has passed */
     unsigned missed_lookups; /* a bit for each lookup that lacked a key */
     /* "to" or "lookup": that list lacks a topic that the script has named. */

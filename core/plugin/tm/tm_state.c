@@ -97,9 +97,9 @@ static int tm_state_is_late(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "state");
 
-    lua_pushboolean(
-        lua, tm_state_note_late(
-                 call, tm_call_read_time(lua, 1, "tm.state.is_late: due")));
+    call->notes.asked_due_ms =
+        tm_call_read_time(lua, 1, "tm.state.is_late: due");
+    lua_pushboolean(lua, tm_state_note_late(call, call->notes.asked_due_ms));
     return 1;
 }
 

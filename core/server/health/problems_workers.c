@@ -9,6 +9,8 @@
 static void problems_add_warnings(struct problems *problems, struct str name,
                                   const struct worker_status *worker)
 {
+    int64_t wall_ms =
+        env_wall_ms(loop_env(controller_loop(problems->options->controller)));
     const struct {
         const char *cause;
         const char *text;
@@ -18,6 +20,11 @@ static void problems_add_warnings(struct problems *problems, struct str name,
          "correct the script and run `tidemark apply`; check the targets for "
          "data that their readers must not see"},
         {"half_deleted", worker->half_deleted.text, LOOKUP_HALF_DELETED_REMEDY},
+        {"late",
+         wall_ms - worker->late_at_ms > WORKER_LATE_MS
+             ? ""
+             : "in the last hour, " WORKER_LATE_TEXT,
+         WORKER_LATE_REMEDY},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(all); i++) {

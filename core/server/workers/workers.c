@@ -112,8 +112,12 @@ static struct workers_survey workers_survey(const struct pipeline *pipeline,
 {
     struct workers_survey survey = {.image = image};
     struct arena arena = {0};
+    const struct pipeline *earlier[PIPELINES_MAX];
     struct str name;
 
+    for (int32_t i = workers_list_earlier(image, pipeline, earlier); i-- > 0;) {
+        fingerprint_int(&survey.fingerprint, (int64_t)earlier[i]->index);
+    }
     fingerprint_int(&survey.fingerprint, (int64_t)pipeline->index);
     fingerprint_int(&survey.fingerprint, image->feature_level);
     for (int32_t i = pipeline->targets_count;
@@ -150,6 +154,7 @@ static void workers_renew(struct workers_entry *entry,
     entry->status.metrics_count = 0;
     entry->status.half_deleted.text[0] = '\0';
     entry->status.warning.text[0] = '\0';
+    entry->status.late_at_ms = 0;
     workers_status_set(entry,
                        pipeline->is_paused ? WORKER_PAUSED : WORKER_STARTING);
 }
@@ -354,6 +359,7 @@ struct workers *workers_open(const struct workers_options *options)
 void workers_start(struct workers *workers)
 {
     workers->is_started = true;
+    workers->started_ms = env_now_ms(workers->task.env);
     controller_task_schedule(&workers->task, 0);
 }
 

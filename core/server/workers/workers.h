@@ -89,7 +89,9 @@ struct worker_status {
     struct why error;        /* with its remedy; only if it fails or waits */
     struct why half_deleted; /* about a lookup; may be empty */
     struct why warning;      /* about the present script; may be empty */
-    enum mismatch mismatch;  /* if set, mismatch_remedy() has the remedy */
+    int64_t late_at_ms; /* wall time when its script last found a late record;
+                           0: never */
+    enum mismatch mismatch; /* if set, mismatch_remedy() has the remedy */
     int64_t counters[WORKER_COUNTERS];
     int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
     int64_t state_keys;
@@ -97,6 +99,17 @@ struct worker_status {
     const struct plugin_metric *metrics; /* of tm.metric */
     size_t metrics_count;
 };
+
+/* How long late records stay a problem, and its text. */
+enum { WORKER_LATE_MS = 3600 * 1000 };
+#define WORKER_LATE_TEXT                                                       \
+    "records came after their results were written, so these results lack "    \
+    "them"
+#define WORKER_LATE_REMEDY                                                     \
+    "see `tidemark dlq reasons` of the pipeline. If producers or earlier "     \
+    "pipelines take longer than `grace`, raise it. "                           \
+    "To correct the results, or to process history, rewind the pipeline and "  \
+    "delete its state; history must be in the order of time"
 
 /* "running" */
 const char *worker_state_name(enum worker_state state);

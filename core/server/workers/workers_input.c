@@ -6,6 +6,9 @@
 #include "base/memtext.h"
 #include "plugin/lua/secret_reference.h"
 
+/* librdkafka tries to connect at least every 10 s. */
+enum { WORKERS_RECONNECT_MS = 15000 };
+
 /* A child inherits no variables, so it gets those that its secrets name. */
 static void workers_input_variables(struct json *processor, struct str options,
                                     struct arena *arena)
@@ -60,6 +63,64 @@ int32_t workers_batch_bytes_max(const struct topic *topic)
                         topic->settings.segment_bytes);
 }
 
+static bool workers_feeds(const struct image *image,
+                          const struct pipeline *writer,
+                          const struct pipeline *reader)
+{
+    for (int32_t i = 0; i < reader->sources_count; i++) {
+        const struct topic *source =
+            image_resolve(image, image_find_topic(image, reader->sources[i]));
+
+        if (source != NULL && pipeline_writes(writer, source->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int32_t workers_list_earlier(const struct image *image,
+                             const struct pipeline *pipeline,
+                             const struct pipeline **out)
+{
+    const struct pipelines *all = image->pipelines;
+    bool is_listed[PIPELINES_MAX] = {false};
+    int32_t count = 0;
+
+    for (int32_t at = -1; pipeline_asks_late(pipeline) && at < count; at++) {
+        for (int32_t i = 0; i < MIN(all->count, PIPELINES_MAX); i++) {
+            if (!is_listed[i] && workers_feeds(image, all->items[i],
+                                               at < 0 ? pipeline : out[at])) {
+                is_listed[i] = true;
+                out[count++] = all->items[i];
+            }
+        }
+    }
+    return count;
+}
+
+/* The writers for which the worker's clock waits. */
+static void workers_input_writers(const struct workers *workers,
+                                  const struct pipeline *pipeline,
+                                  const struct image *image, struct json *input)
+{
+    int64_t age_ms = env_now_ms(workers->task.env) - workers->started_ms;
+    const struct pipeline *earlier[PIPELINES_MAX];
+    struct json list = jsonwrite_array(input, "earlier");
+
+    for (int32_t i = workers_list_earlier(image, pipeline, earlier); i-- > 0;) {
+        for (int32_t j = 0; j < earlier[i]->sources_count; j++) {
+            JSON_ADD(&list,
+                     JSON_OBJECT(NULL, JSON_TEXT("name", earlier[i]->name),
+                                 JSON_TEXT("source", earlier[i]->sources[j])));
+        }
+    }
+    jsonwrite_end(&list);
+    JSON_ADD(input, JSON_NUMBER("reconnect_ms",
+                                pipeline_asks_late(pipeline)
+                                    ? MAX(WORKERS_RECONNECT_MS - age_ms, 0)
+                                    : 0));
+}
+
 struct str workers_input(struct workers_entry *entry,
                          const struct pipeline *pipeline,
                          const struct image *image)
@@ -91,6 +152,7 @@ struct str workers_input(struct workers_entry *entry,
     }
     JSON_ADD(&input,
              JSON_INT32S("batch_limits", limits, pipeline->targets_count));
+    workers_input_writers(entry->workers, pipeline, image, &input);
     if (!str_is_null(pipeline->processor.plugin)) {
         workers_input_processor(entry, image, &input);
     }

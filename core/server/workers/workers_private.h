@@ -36,6 +36,7 @@ struct workers {
     struct mirror_review review;
     struct list waits;   /* of workers_settle(), the oldest first */
     uint64_t seen_index; /* of the image */
+    int64_t started_ms;
     bool is_started;
     bool awaited_source; /* mirror_waits_for_schemas(), at the last look */
     void (*stopped)(void *arg);
@@ -43,6 +44,11 @@ struct workers {
 
 /* The largest batch that the topic takes. */
 int32_t workers_batch_bytes_max(const struct topic *topic);
+/* The pipelines for whose output the clock of this one waits, directly or not.
+ * out: has room for all. Returns their number. */
+int32_t workers_list_earlier(const struct image *image,
+                             const struct pipeline *pipeline,
+                             const struct pipeline **out);
 /* The worker's standard input, in the arena of the process. */
 struct str workers_input(struct workers_entry *entry,
                          const struct pipeline *pipeline,

@@ -111,16 +111,33 @@ static void workers_status_add(int64_t *sums, size_t count,
     }
 }
 
+static void workers_status_note_late(struct workers_entry *entry)
+{
+    int64_t wall_ms = env_wall_ms(entry->workers->task.env);
+
+    if (wall_ms - entry->status.late_at_ms > WORKER_LATE_MS) {
+        trace(TRACE_WARN,
+              "pipeline \"%s\": " WORKER_LATE_TEXT "; " WORKER_LATE_REMEDY,
+              entry->name);
+    }
+    entry->status.late_at_ms = wall_ms;
+}
+
 static void workers_status_counted(struct workers_entry *entry,
                                    const struct jsontree *row)
 {
     struct worker_status *status = &entry->status;
+    int64_t late = status->counters[WORKER_LATE];
 
     workers_status_add(status->counters, WORKER_COUNTERS,
                        jsontree_member(row, "counters"));
     workers_status_add(status->emitted, PIPELINE_TARGETS_MAX, row->first);
     status->state_keys = jsontree_number(row, "state_keys");
     status->memory_bytes = jsontree_number(row, "memory_bytes");
+    if (status->counters[WORKER_LATE] > late &&
+        (entry->processor.flags & ATTACHMENT_ASKS_LATE) != 0) {
+        workers_status_note_late(entry);
+    }
 }
 
 static void workers_status_restored(struct workers_entry *entry,

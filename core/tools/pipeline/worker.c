@@ -168,8 +168,10 @@ static bool worker_is_past_suspect(const struct worker *worker)
 
 static enum err worker_turn(struct worker *worker)
 {
-    enum err err = worker_fetch(worker);
+    enum err err;
 
+    worker_writers_poll(worker);
+    err = worker_fetch(worker);
     /* Timers come first, because a record may need the room that they free. */
     while (!err && !worker_is_stopping) {
         err = worker_run_timers(worker);

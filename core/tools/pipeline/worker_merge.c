@@ -185,6 +185,7 @@ void worker_merge_note_fetch(struct worker *worker)
             part->asked_ms != 0 && part->position >= part->high_watermark;
         at->clock->end = part->high_watermark;
         at->clock->asked_ms = wall_ms - (merge->fetched_ms - part->asked_ms);
+        worker_writers_hold(worker, at);
         merge_place(merge, at);
     }
 }
@@ -217,6 +218,9 @@ void worker_merge_begin_round(struct worker *worker)
     merge->is_tight =
         worker_next_due_ms(worker) != STORE_NEVER &&
         store_bytes(worker->state.store) > worker_state_room_bytes(worker) / 2;
+    if (merge->is_tight && worker->writers.delivered_ms != 0) {
+        merge->stall_ms = MIN(merge->stall_ms, worker->writers.delivered_ms);
+    }
 }
 
 /* With all memory in use, the stalled partition cannot be fetched. */

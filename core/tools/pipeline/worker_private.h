@@ -34,6 +34,7 @@ struct worker_input {
      */
     int64_t awaited_ms;
     int64_t awaited_position;
+    int64_t delivered_ms; /* that of struct writers, before its last fetch */
 };
 
 /* A topic or view of `from`. */
@@ -63,6 +64,21 @@ struct merge {
     struct wall_core wall;
     int64_t wall_ms;    /* as last read */
     int64_t fetched_ms; /* client_now_ms() after the last fetch */
+};
+
+/* The writers of the sources. See worker_writers.c. */
+struct writers {
+    struct writers_source *sources; /* of the earlier pipelines */
+    int32_t count;
+    int32_t read_count; /* those that were read to their ends of asked_ms */
+    struct arena arena; /* of these ends */
+    /* Wall times; 0: none. */
+    int64_t asked_ms;
+    int64_t delivered_ms; /* all input before it has been processed */
+    /* Times of client_now_ms(). */
+    int64_t confirmed_ms; /* when delivered_ms was set */
+    int64_t next_poll_ms;
+    int64_t reconnected_ms; /* producers may be away until then */
 };
 
 /* A topic that the worker writes. */
@@ -116,6 +132,7 @@ struct worker {
     struct worker_source sources[PIPELINE_SOURCES_MAX];
     int32_t sources_count;
     struct merge merge;
+    struct writers writers;
 
     struct plugin_program *program; /* NULL: records are copied */
     struct processor *processor;
@@ -244,6 +261,15 @@ void worker_merge_pass(struct worker *worker, struct worker_input *input);
 struct checkpoint_mark worker_position_of(const struct worker_input *input);
 /* STORE_NEVER if no entry has a time. */
 int64_t worker_next_due_ms(const struct worker *worker);
+
+/* worker_writers.c: after the state is restored. */
+void worker_writers_open(struct worker *worker);
+void worker_writers_close(struct worker *worker);
+/* Before a fetch: asks how far the earlier pipelines are, if that is due. */
+void worker_writers_poll(struct worker *worker);
+/* After a fetch: keeps the partition's clock from passing its writers. */
+void worker_writers_hold(const struct worker *worker,
+                         struct worker_input *input);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */
 MUST_USE enum err worker_restore_state(struct worker *worker);

@@ -166,6 +166,7 @@ enum err worker_start(struct worker *worker)
     err = err ? err : worker_script_open(worker);
     err = err ? err : worker_read_lookups(worker);
     if (!err) {
+        worker_writers_open(worker);
         worker_report_counters(worker);
         worker_report_event("restored");
     }
@@ -187,6 +188,7 @@ void worker_close(struct worker *worker)
     store_free(worker->state.store);
     mem_free(worker->state.checkpoint);
     worker_merge_close(worker);
+    worker_writers_close(worker);
     for (int32_t i = 0; i < worker->sources_count; i++) {
         schema_lookup_fini(&worker->sources[i].schemas);
         receiver_fini(&worker->receivers[i]);

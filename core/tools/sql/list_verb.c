@@ -220,7 +220,9 @@ int list_verb_pipelines(const struct args *args)
         "select name as pipeline, state,"
         "  sources as \"" LIST_NAMES "from\","
         "  targets as \"" LIST_NAMES "to\", processor, lag, broker,"
-        "  error as problem "
+        "  ifnull(error, iif(min(late, dead_letters) > 0,"
+        "    'late records: ' || late || '; see `tidemark dlq reasons ' || name"
+        "    || '`', null)) as problem "
         "from pipelines order by name",
         "There is no pipeline, or you may not describe its source. Declare one "
         "in\nconfig.lua, and run `tidemark apply`:\n\n"

@@ -121,7 +121,7 @@ def test_records_come_in_the_order_of_their_timestamps(op):
 @pytest.mark.parametrize("shift", [23 * HOUR, 49 * HOUR // 2, -99 * HOUR])
 def test_stray_timestamps_hold_up_nothing(op, is_stray, shift):
     op.apply(TOPICS)
-    op.send("a", *(at(i * 100 + shift, key="stray") if is_stray(i)
+    op.send("a", *(at(i + shift, key="stray") if is_stray(i)
                    else at(i * 100) for i in range(20_000)))
     op.apply(pipeline("{ 'window', size = '700ms', grace = '0s' }", "'a'",
                       keys="memory = '128KiB',"))
@@ -146,9 +146,52 @@ def test_a_late_record_is_a_dead_letter_also_after_a_kill(op, processor):
     op.send("b", at(500, "second"))
     op.status(late=1, dead_letters=1, lag=0)
     assert op.values("p.dlq") == ["second"]
-    assert "raise `grace`" in op.run("dlq", "reasons", "p")
+    assert "after its timestamp" in op.run("dlq", "reasons", "p")
+    assert "late records: 1" in op.run("pipeline", "list")
+    assert "longer than `grace`" in op.run("doctor", code=1)
+    assert "longer than `grace`" in op.broker.log()
     assert '"b"' in op.run("consume", "p.dlq", "--to", "end", "--json")
     assert op.values("out") == before
+
+
+def test_a_window_waits_for_a_paused_pipeline_before_it(op):
+    config = pipeline("{ 'window', size = '1s', grace = '2s' }", "'v'") + """
+      views = { v = { from = 'b' } }
+      pipelines.first = { from = 'a', to = 'alone', paused = %s }
+      pipelines.second = { from = 'alone', to = 'b' }"""
+    op.apply(config % "true")
+    record = {"value": "1", "timestamp": now_ms()}
+    op.send("a", record)
+    op.send("b", record)
+    op.status(records=1)
+    time.sleep(4.5)  # the window would be due
+    op.apply(config % "false")
+    assert json.loads(op.values("out", 1)[0])["count"] == 2
+
+
+def test_a_window_waits_for_producers_after_a_start(op):
+    op.apply(pipeline("{ 'window', size = '1s', grace = '3s' }"))
+    record = {"value": "1", "timestamp": now_ms() + 2000}
+    op.send("a", record)
+    op.status(records=1)
+    op.broker.kill()
+    time.sleep(6)  # the window is due
+    op.broker.restart()
+    op.status(state="running")
+    time.sleep(1.5)  # a timer would have run
+    op.send("a", record)
+    assert json.loads(op.values("out", 1)[0])["count"] == 2
+
+
+def test_the_plan_warns_of_history_out_of_order_and_of_dead_letters(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(ms, '{"id":1}') for ms in (90_000, 91_000, 0, 92_000)))
+    op.send("b", at(0, "{}"))
+    (op.path / "config.lua").write_text(pipeline("{ 'join', by = 'id' }"))
+    plan = op.run("plan", code=2)
+    assert "1 of the last 5 records follow newer ones" in plan
+    assert "by up to 90 s" in plan
+    assert re.search('1 of the last 5 .* dead letters.* has no "id"', plan)
 
 
 def test_a_rewind_without_the_state_finds_nothing_late(op):

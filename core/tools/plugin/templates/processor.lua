@@ -36,9 +36,10 @@ return {
     local at = record.timestamp
     if at < 0 then at = tm.time.now() end -- no timestamp
     local start = at // window * window
+    local due = start + window + GRACE_MS
+    if tm.state.is_late(due) then return tm.dead_letter("its window is closed") end
     local entry = start .. " " .. (record.key or "")
-    local count = (tm.state.get(entry) or 0) + 1
-    tm.state.set(entry, count, start + window + GRACE_MS)
+    tm.state.set(entry, (tm.state.get(entry) or 0) + 1, due)
   end,
 
   -- Runs when an entry of the state is due, after it was deleted.
