@@ -308,6 +308,9 @@ void loops_run(struct loops *loops, void (*start)(void *arg), void *arg)
 void loops_stop(struct loops *loops)
 {
     atomic_store(&loops->is_stopping, true);
+    /* On ARM64, this load keeps the unordered read in uv_async_send() behind
+     * the store: see mail.c. The thread sanitizer does not support fences. */
+    (void)atomic_load(&loops->is_stopping);
     loops_wake(loops);
 }
 

@@ -5,7 +5,12 @@
  * with one exchange and turns it round, so that the mail of each sender is in
  * its order again. What is sent while mail is delivered finds an empty stack,
  * and so wakes the loop for its next turn. Mail that does not fit into a turn's
- * slice of time stays first in line for the next one. */
+ * slice of time stays first in line for the next one.
+ *
+ * uv_async_send() does nothing if an unordered read finds a wake-up pending. So
+ * a push acquires, and taking the stack releases: a sender that finds the stack
+ * emptied also sees that the earlier wake-up is used up. Otherwise ARM64 may
+ * lose the wake-up, and no later sender would repeat it. */
 #include "io/loop/mail.h"
 #include "base/must.h"
 #include "io/loop/loop_private.h"
@@ -18,7 +23,7 @@ void mail_send(struct loop *to, struct mail *mail)
     do {
         mail->next = newest;
     } while (!atomic_compare_exchange_weak_explicit(
-        &to->in, &newest, mail, memory_order_release, memory_order_relaxed));
+        &to->in, &newest, mail, memory_order_acq_rel, memory_order_relaxed));
     if (newest == NULL) {
         uv_async_send(&to->wake);
     }
@@ -28,7 +33,7 @@ void mail_send(struct loop *to, struct mail *mail)
 static struct mail *mail_take(struct loop *loop)
 {
     struct mail *newest =
-        atomic_exchange_explicit(&loop->in, NULL, memory_order_acquire);
+        atomic_exchange_explicit(&loop->in, NULL, memory_order_acq_rel);
     struct mail *oldest = NULL;
 
     while (newest != NULL) {
