@@ -10,7 +10,8 @@ const char *subjects_line(const struct subject_item *item, struct str text,
     struct str line = arena_printf(arena, "%s:%d: schemas.%s: %s", item->file,
                                    item->line, item->subject.ptr, text.ptr);
 
-    for (char *at = strchr(line.ptr, '\n'); at != NULL; at = strchr(at, '\n')) {
+    for (char *at = strchr((char *)line.ptr, '\n'); at != NULL;
+         at = strchr(at, '\n')) {
         *at = ' ';
     }
     return value_escape(arena, line).ptr;
