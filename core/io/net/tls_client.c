@@ -7,10 +7,38 @@
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 struct tls_client {
     SSL_CTX *context;
 };
+
+/* OpenSSL seeks the CAs in a folder of the distribution that compiled it. The
+ * static program also runs on distributions that lack this folder. */
+static void client_trust_system(SSL_CTX *context)
+{
+    static const char *const bundles[] = {
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, RHEL */
+        "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+        "/etc/ssl/certs/ca-certificates.crt", /* Debian, Ubuntu, Arch */
+        "/etc/pki/tls/certs/ca-bundle.crt",
+        "/etc/ssl/cert.pem",
+    };
+
+    SSL_CTX_set_default_verify_paths(context);
+    if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL ||
+        access(X509_get_default_cert_file(), F_OK) == 0 ||
+        access(X509_get_default_cert_dir(), F_OK) == 0) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(bundles); i++) {
+        if (SSL_CTX_load_verify_file(context, bundles[i]) == 1) {
+            break;
+        }
+    }
+    ERR_clear_error();
+}
 
 static enum err client_trust(SSL_CTX *context, const char *ca, struct why *why)
 {
@@ -18,7 +46,7 @@ static enum err client_trust(SSL_CTX *context, const char *ca, struct why *why)
 
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     if (ca == NULL) {
-        SSL_CTX_set_default_verify_paths(context);
+        client_trust_system(context);
         return ERR_NONE;
     }
     if (tls_pem_certificates((struct tls_pem){.name = ca}, &authorities, why)) {
