@@ -29,6 +29,13 @@ def test_it_is_small_and_not_root(record_property):
     assert podman("run", "--network=none", IMAGE, "id", "-u") == "1000\n"
 
 
+def test_it_lists_the_libraries_in_the_program():
+    status = podman("run", "--network=none", IMAGE, "sh", "-c",
+                    "cat /var/lib/dpkg/status.d/*")
+    assert {"openssl", "sqlite3", "raft"} <= set(
+        re.findall(r"^Source: (\S+)\nVersion: \d", status, re.M))
+
+
 def test_with_nothing_it_prints_the_lines_of_the_manual():
     lines = commands(podman("run", "--network=none", IMAGE, code=2), "docker")
     assert lines[0] == TRIAL and "SASL_SSL" in lines[1]

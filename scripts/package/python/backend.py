@@ -5,22 +5,42 @@ import base64
 import hashlib
 import os
 import platform
+import re
 import subprocess
 import sys
 import zipfile
 from pathlib import Path
+from typing import NoReturn
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 STATIC = ROOT / "build/static"
 PROGRAM = "tidemark/bin/tidemark"
 
+# The licences of the code in the program, by Debian's source package.
+LICENCES = {
+    "Apache-2.0": "openssl",
+    "BSD-2-Clause": "libbsd libmd lz4",
+    "BSD-3-Clause": "libbsd libedit libmd libzstd pcre2 protobuf snappy",
+    "GPL-3.0-or-later WITH GCC-exception-3.1": "gcc",
+    "ISC": "libbsd libmd libuv1",
+    "LGPL-3.0-only WITH LGPL-3.0-linking-exception": "raft",
+    "MIT": "cjose codemirror-js http-parser jansson libuv1 lua5.4 "
+           "node-chart.js",
+    "X11": "ncurses",
+    "Zlib": "zlib",
+    "blessing": "sqlite3",
+}
+# Tidemark's own, and that of its tables of Unicode.
+OWN_LICENCES = {"Apache-2.0", "Unicode-3.0"}
+COMMON_LICENCES = Path("/usr/share/common-licenses")
+
 METADATA = """\
-Metadata-Version: 2.1
+Metadata-Version: 2.4
 Name: tidemark
 Version: {version}
 Summary: A broker for Apache Kafka's clients, with a pytest fixture
-License: Apache-2.0
+License-Expression: {licences}
 Requires-Python: >=3.9
 Classifier: Framework :: Pytest
 """
@@ -52,6 +72,38 @@ def read_package() -> dict[str, bytes]:
     return files
 
 
+def licence_expression(notice: str) -> str:
+    """A package that LICENCES lacks gets a reference to its part of NOTICE."""
+    names = set(OWN_LICENCES)
+    for source in re.findall(r"^==== (\S+?)(?:-\d+)? \(= ", notice, re.M):
+        names.update([name for name, sources in LICENCES.items()
+                      if source in sources.split()]
+                     or ["LicenseRef-" + source.replace("+", "-")])
+    return " AND ".join(sorted(names))
+
+
+def read_licences(notice: str) -> dict[str, bytes]:
+    """Debian's notices refer to texts that only a Debian machine has."""
+    files = {"LICENSE": (ROOT / "LICENSE").read_bytes(),
+             "NOTICE": notice.replace(f"{COMMON_LICENCES}/",
+                                      "common-licenses/").encode()}
+    for path in sorted(COMMON_LICENCES.glob("*")):
+        if str(path) in notice:
+            files[f"common-licenses/{path.name}"] = path.read_bytes()
+    return files
+
+
+def needed_glibc(program: Path) -> tuple[int, int]:
+    """The newest version among the program's symbols."""
+    versions = subprocess.check_output(["readelf", "-VW", program], text=True)
+    found = [(int(major), int(minor)) for major, minor
+             in re.findall(r"GLIBC_(\d+)\.(\d+)", versions)]
+    # Some linkers pack relocations by default. No symbol shows that.
+    if "GLIBC_ABI_DT_RELR" in versions:
+        found.append((2, 36))
+    return max(found)
+
+
 def record_line(name: str, data: bytes) -> str:
     digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest())
     return f"{name},sha256={digest.decode().rstrip('=')},{len(data)}\n"
@@ -61,13 +113,18 @@ def pack(folder: Path) -> Path:
     """Writes the wheel of the program that `make static` has built."""
     version = subprocess.check_output([STATIC / "tidemark", "--version"],
                                       text=True).split()[1]
-    glibc = "_".join(platform.libc_ver()[1].split(".")[:2])
-    tag = f"py3-none-manylinux_{glibc}_{platform.machine()}"
+    major, minor = needed_glibc(STATIC / "tidemark")
+    tag = f"py3-none-manylinux_{major}_{minor}_{platform.machine()}"
     info = f"tidemark-{version}.dist-info"
+    notice = (STATIC / "copyright").read_text(encoding="utf-8")
+    licences = read_licences(notice)
+    metadata = METADATA.format(version=version,
+                               licences=licence_expression(notice))
+    metadata += "".join(f"License-File: {name}\n" for name in licences)
     files = read_package() | {
-        f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes(),
-        f"{info}/NOTICE": (STATIC / "copyright").read_bytes(),
-        f"{info}/METADATA": METADATA.format(version=version).encode(),
+        f"{info}/licenses/{name}": text for name, text in licences.items()}
+    files |= {
+        f"{info}/METADATA": metadata.encode(),
         f"{info}/WHEEL": WHEEL.format(tag=tag).encode(),
         f"{info}/entry_points.txt": ENTRY_POINTS}
     record = "".join(record_line(*item) for item in files.items())
@@ -92,6 +149,13 @@ def build_wheel(wheel_directory: str, config_settings: object = None,
         sys.exit("could not build Tidemark: install make and the packages "
                  "that core/docs/installing.md lists")
     return pack(Path(wheel_directory)).name
+
+
+def build_sdist(sdist_directory: str,
+                config_settings: object = None) -> NoReturn:
+    sys.exit("Tidemark has no source distribution, because its build needs "
+             "the whole repository: run `python -m build --wheel` or "
+             "`make wheel`")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """The Python wheel, installed with pip and used outside the checkout."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -30,12 +31,33 @@ def install(folder, source):
     assert run(folder, "site/bin/tidemark", "--version").startswith("tidemark ")
 
 
+def check_licences_and_tag(info):
+    notice = (info / "licenses/NOTICE").read_text()
+    metadata = (info / "METADATA").read_text()
+    assert "==== openssl (= " in notice and "/usr/share/common" not in notice
+    for name in re.findall(r"common-licenses/[\w.-]*\w", notice):
+        assert f"License-File: {name}\n" in metadata
+        assert (info / "licenses" / name).exists()
+    assert " AND LGPL-3.0-only WITH LGPL-3.0-linking-exception " in metadata
+    assert "LicenseRef" not in metadata, "add it to LICENCES in backend.py"
+    symbols = run(info.parent, "objdump", "-T", "tidemark/bin/tidemark")
+    minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", symbols)))
+    assert f"-manylinux_2_{minor}_" in (info / "WHEEL").read_text()
+
+
+def test_a_source_distribution_is_refused():
+    done = subprocess.run(
+        [sys.executable, "-Bc", "import backend; backend.build_sdist('.')"],
+        cwd=ROOT / "scripts/package/python", text=True, capture_output=True)
+    assert done.returncode == 1
+    assert done.stderr.startswith("Tidemark has no source distribution")
+
+
 def test_the_guide_and_the_tests_of_a_user(tmp_path):
     install(tmp_path, ROOT / "scripts/package/python")
     run(tmp_path, "make", "-C", ROOT, "wheel")
     install(tmp_path, *ROOT.glob("build/tidemark-*.whl"))
-    notice, = tmp_path.glob("site/*.dist-info/NOTICE")
-    assert "==== openssl (= " in notice.read_text()
+    check_licences_and_tag(*tmp_path.glob("site/*.dist-info"))
     assert "libssl" not in run(tmp_path, "ldd", "site/tidemark/bin/tidemark")
 
     plugin, topic = blocks(page("README.md"), "lua")[:2]
