@@ -16,7 +16,7 @@ include scripts/make/tests.mk
 
 # Building and installing.
 .PHONY: all run install uninstall deb static wheel image
-all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc
+all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc; WERROR=1 fails at a warning
 run: ## install what is missing, build, serve on 127.0.0.1:9092
 	+@scripts/deps && scripts/make/build all && exec $(BIN) serve
 install: $(BIN) ## install below $DESTDIR$PREFIX (/usr/local), with a systemd service
@@ -61,7 +61,7 @@ $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
 
 # Tests outside the gate.
-.PHONY: chaos damage-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test
+.PHONY: chaos damage-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test arm64-test
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N PROGRAM=FILE
 	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
@@ -85,6 +85,10 @@ package-test: ## that package installed, used, upgraded and removed, Debian 12 a
 	+@scripts/deps house && $(MAKE) -s deb && tests/house/package
 container-test: ## the image, Testcontainers, Compose and the pods of Kubernetes, with Podman
 	@scripts/deps test-more containers && tests/containers/run
+arm64-test: ## the ARM64 build under QEMU: unit tests, the README's tour, data folders of x86-64
+	+@scripts/deps build test arm64 && tests/arm/sysroot build/arm64 && scripts/make/build all && \
+	    tests/arm/make -s WERROR=1 all build/arm64/arm/spawn_shim.so && \
+	    EMULATOR=$(abspath tests/arm/qemu) tests/lib/total 'tests/arm/make unit' tests/arm/run
 
 # Working on the sources.
 .PHONY: tidy fmt lint deps clean help

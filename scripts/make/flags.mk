@@ -14,12 +14,19 @@ ALL_STATIC := $(if $(SAN),,$(filter-out 0,$(STATIC)))
 LUA := $(if $(shell command -v lua5.4),lua5.4,lua)
 LUA_PKG := $(shell pkg-config --exists lua5.4 2> /dev/null && echo lua5.4 || echo lua)
 PKGS := libuv sqlite3 libssl libcrypto zlib libzstd liblz4 snappy jansson cjose libpcre2-8 libedit
-RAFT := $(wildcard build/deps/raft/usr/lib/*/libraft.a build/deps/raft/usr/lib/libraft.a)
+RAFT_DIR := build/deps/raft
+RAFT := $(wildcard $(RAFT_DIR)/usr/lib/*/libraft.a $(RAFT_DIR)/usr/lib/libraft.a)
 
 # Compiling.
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
-    -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Werror
-INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-Ibuild/deps/raft/usr/include) \
+    -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes
+# A newer compiler has new warnings, which must not keep a user from the program.
+# For all other goals, a warning is an error.  WERROR=0 or 1 overrides that.
+USER_GOALS := all run install uninstall deb debhelper static stripped wheel image deps clean $(BIN)
+WERROR := $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),1,0)
+IS_STRICT := $(filter-out 0,$(WERROR))
+WARN += $(if $(IS_STRICT),-Werror)
+INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-I$(RAFT_DIR)/usr/include) \
     $(shell pkg-config --cflags-only-I $(LUA_PKG) $(if $(RAFT),,raft) 2> /dev/null))
 # With ASan, gcc needs 60 % more time for -O1 -g than for -Og -g1.
 SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1,-O1 -g)
@@ -39,12 +46,8 @@ LTO := $(if $(SAN),,$(if $(findstring gcc,$(CC)),-flto=auto --param max-inline-i
 # Linking.
 LDFLAGS := -fno-lto -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
     $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
-# Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
-# Packing them needs glibc 2.36, and older linkers support it only on x86.
-LDFLAGS += $(if $(ALL_STATIC),$(if $(filter x86_64-%,$(shell $(CC) -dumpmachine)),-z pack-relative-relocs))
 # gold links the hundreds of unit tests in a third of the time.
-# It does not know the flag that packs relocations.
-QUICK_LINKER := $(if $(ALL_STATIC),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
+QUICK_LINKER := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 LIBC := -lc -lm -ldl -lrt -lpthread
 libs = $(filter-out $(LIBC),$(filter -L% -l%,$(shell pkg-config --libs $(1))))
 # Replaces each -lNAME of the flags $(1) by its archive, if the system has one.
@@ -55,7 +58,7 @@ archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,
 # The goals listed here compile nothing themselves, or call make again after
 # scripts/deps.  They must work on a machine that has no libraries yet.
 NEEDS_LIBRARIES := $(filter-out bench help deps clean run test test-more test-all test-downloads \
-    fmt tidy debian deb package-test static wheel image container-test,$(or $(MAKECMDGOALS),all))
+    fmt tidy debian deb package-test static wheel image container-test arm64-test,$(or $(MAKECMDGOALS),all))
 ifneq ($(NEEDS_LIBRARIES),)
 ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || echo no),no)
 $(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
@@ -82,6 +85,12 @@ $(OUT)/linked: $(filter %.a,$(LIBS))
 
 # Recipes.  The argument of `compile` and `link` has further flags.
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
-compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $<
+compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $< $(note_warnings)
+# An object that was built despite warnings has them in OBJECT.warnings.  With
+# -Werror only these objects are compiled again, so no warning is overlooked.
+note_warnings = $(if $(IS_STRICT),&& rm -f $@.warnings,2> $@.warnings; status=$$?; \
+    if [ -s $@.warnings ]; then cat $@.warnings >&2; else rm -f $@.warnings; fi; exit $$status)
+.PHONY: compile-again
+$(if $(IS_STRICT),$(basename $(shell find $(OBJ) -name '*.o.warnings' 2> /dev/null))): compile-again
 link = $(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) \
     -Wl,--start-group $(filter %.a,$^) $(LIBS) $(LIBC) $(1) -Wl,--end-group

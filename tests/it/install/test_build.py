@@ -1,15 +1,19 @@
 """`make run` and its scripts, in a copy of the tree with a tiny program.
 
 No test changes the machine or uses the network: apt is either a mock, or the
-real one with its sources, keys and state in the test's folder."""
+real one with its sources, keys and state in the test's folder. Only
+`setup-libraft` downloads a file, once."""
 import contextlib
 import email.utils
 import fcntl
+import functools
 import hashlib
+import http.server
 import os
 import re
 import shutil
 import subprocess
+import threading
 
 import pytest
 
@@ -43,7 +47,8 @@ class Tree:
         self.root = root
         self.bin = root / "bin"
         self.bin.mkdir()
-        self.env = {"PATH": f"{self.bin}:{os.environ['PATH']}", "HOME": root}
+        self.env = {"PATH": f"{self.bin}:{os.environ['PATH']}", "HOME": root,
+                    "LIBRAFT_SOURCE": root / "absent.tar.gz"}
         shutil.copytree(ROOT / "scripts", root / "scripts")
 
     def run(self, *args, code=0, **env):
@@ -150,6 +155,54 @@ def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):
     assert "gcc -std=c11" in project.run("make", "run", "V=1", code=2)
 
 
+WARNS = "static int unused;\n"
+
+
+@pytest.mark.parametrize("goal", ("all", "run", "static"))
+def test_a_warning_does_not_fail_the_build_of_a_user(goal, project):
+    write(project.root / "core/io/loop/new.c", WARNS)
+    assert "[-Wunused-variable]" in project.run("make", goal)
+
+
+@pytest.mark.parametrize("check", ("test-tools", "WERROR=1"))
+def test_a_check_compiles_again_only_the_files_that_warned(check, project):
+    source = project.root / "core/io/loop/new.c"
+    write(source, WARNS)
+    project.run("make")
+    project.run("make", "-q")
+    for _ in range(2):
+        said = project.run("make", check, code=2)
+        assert "[-Werror=unused-variable]" in said and "main.c" not in said
+    project.run("make", "test-tools", "WERROR=0")
+    write(source, "int used;\n")
+    project.run("make")
+    project.run("make", "-q", check)
+
+
+# As C23 has them, and glibc from 2.43 on.
+KEEPS_CONST = """#include <stdlib.h>
+#include <string.h>
+#define KEEP(in, type, call) \\
+    _Generic(0 ? (in) : (void *)1, const void *: (const type *)(call), \\
+             default: call)
+#define bsearch(key, in, ...) KEEP(in, void, bsearch(key, in, __VA_ARGS__))
+#define memchr(in, ...) KEEP(in, void, memchr(in, __VA_ARGS__))
+""" + "".join(f"#define {name}(in, x) KEEP(in, char, {name}(in, x))\n"
+              for name in ("strchr", "strrchr", "strpbrk", "strstr"))
+
+
+@pytest.mark.slow
+def test_no_search_in_a_string_drops_const(tree):
+    write(tree.root / "const.h", KEEPS_CONST)
+    calls = re.compile(r"\b(bsearch|memchr|strr?chr|strpbrk|strstr)\(")
+    tree.run("gcc", "-std=c11", "-D_GNU_SOURCE", "-fsyntax-only",
+             "-Werror=discarded-qualifiers", "-include", "const.h",
+             f"-I{ROOT}/core", f"-I{ROOT}/build/gen", "-I/usr/include/lua5.4",
+             f"-I{ROOT}/build/deps/raft/usr/include",
+             *(path for path in ROOT.glob("core/**/*.c")
+               if calls.search(path.read_text())))
+
+
 @pytest.fixture
 def mock_apt(tree):
     """A user with sudo, and an apt that prints 200 lines."""
@@ -250,7 +303,7 @@ def test_deps_does_not_wait_for_ever(real_apt):
 
 def test_without_apt_pkg_config_names_the_missing_libraries(tree):
     """Lua has the names that Fedora gives it."""
-    tree.allow_only("gcc", "make", "pkg-config")
+    tree.allow_only("gcc", "make", "pkg-config", "rm", "mkdir", "cp")
     tree.mock("bin/lua", "echo Lua 5.4.6")
     tree.env.update(PKG_CONFIG_LIBDIR=tree.bin, PKG_CONFIG_PATH=tree.root)
 
@@ -264,10 +317,10 @@ def test_without_apt_pkg_config_names_the_missing_libraries(tree):
     said = tree.run("scripts/deps", code=1)
     assert re.findall(r"the (?:library|program) (\w+)", said) == [
         "libzstd", "snappy"]
-    assert "libraft >= 0.22.1" in said and "git clone" in said
-    install("0.22.1", "raft", "libzstd")
-    assert "snappy" in tree.run("scripts/deps", code=1)
-    install("1", "snappy")
+    install("1", "snappy", "libzstd")
+    said = tree.run("scripts/deps", code=1)
+    assert "no version >= 0.22.1" in said and "building 0.22.1" in said
+    install("0.22.1", "raft")
     assert tree.run("scripts/deps") == ""
 
 
@@ -361,5 +414,61 @@ def test_libraft_needs_no_lock_of_the_machine(tree, gpg):
 def test_an_old_or_unsigned_libraft_is_refused(fault, reason, tree, gpg):
     publish(tree, gpg, "noble", **fault)
     said = fetch_libraft(tree, "noble", code=1)
-    assert reason in said and "git clone" in said
+    assert reason in said and "building 0.22.1" in said
     assert not (tree.root / "raft").exists()
+
+
+@pytest.fixture(scope="module")
+def release():
+    """Debian's archive of the pinned sources."""
+    subprocess.run([ROOT / "tests/it/setup-libraft"], check=True)
+    return ROOT / "build/libraft-source/raft_0.22.1.orig.tar.gz"
+
+
+@pytest.fixture
+def site(tree):
+    """The URL at which a server offers the files of the tree."""
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler,
+                                directory=tree.root)
+    with http.server.HTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.fixture
+def without_libraft(project):
+    """A distribution that has all other libraries."""
+    shutil.rmtree(project.root / "build/deps/raft")
+    project.mock("scripts/deps", "PKG_CONFIG_LIBDIR=bin OS_RELEASE=/dev/null "
+                 "scripts/libraft build/deps/raft")
+    return project
+
+
+def test_make_run_builds_the_pinned_libraft(without_libraft, release, site):
+    tree = without_libraft
+    shutil.copy(release, tree.root / "raft.tar.gz")
+    said = tree.run("make", "run", LIBRAFT_SOURCE=f"{site}/raft.tar.gz")
+    assert "building 0.22.1" in said and said.endswith("serving\n")
+    assert tree.run("make", "run") == "serving\n"
+    tree.run("make", "static")
+    notice = (tree.root / "build/static/copyright").read_text()
+    assert "==== raft (= 0.22.1) ====" in notice and "LGPLv3" in notice
+
+
+@pytest.mark.parametrize("source, reason", (
+    ("{site}/absent.tar.gz", "could not fetch"),
+    ("absent.tar.gz", "could not fetch"),
+    ("{site}/Makefile", "could not unpack"),
+    ("changed.tar.gz", "is not libraft 0.22.1"),
+    ("longer.tar.gz", "is not libraft 0.22.1")))
+def test_a_failed_or_wrong_download_of_libraft_is_refused(
+        source, reason, without_libraft, release, site):
+    tree = without_libraft
+    for name, file in ("changed", "raft.c"), ("longer", "more.c"):
+        tree.run("sh", "-ec", f"""mkdir {name} && cd {name} && tar xf {release}
+            echo >> raft-0.22.1/src/{file} && tar czf ../{name}.tar.gz *""")
+    said = tree.run("make", "deps", code=2,
+                    LIBRAFT_SOURCE=source.format(site=site))
+    assert reason in said and "make deps LIBRAFT_SOURCE=FILE" in said
+    assert not (tree.root / "build/deps/raft").exists()
