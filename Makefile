@@ -87,7 +87,7 @@ container-test: ## the image, Testcontainers, Compose and the pods of Kubernetes
 	@scripts/deps test-more containers && tests/containers/run
 arm64-test: ## the ARM64 build under QEMU: unit tests, the README's tour, data folders of x86-64
 	+@scripts/deps build test arm64 && tests/arm/sysroot build/arm64 && scripts/make/build all && \
-	    tests/arm/make -s WERROR=1 all build/arm64/arm/spawn_shim.so && \
+	    tests/arm/make -s WERROR=1 all build/arm64/arm/qemu_shim.so && \
 	    EMULATOR=$(abspath tests/arm/qemu) tests/lib/total 'tests/arm/make unit' tests/arm/run
 
 # Working on the sources.

@@ -61,7 +61,7 @@ class Shop:
         self.op.apply(CONFIG, sum=SUM, **{"by-key": BY_KEY})
         with Connection(self.bootstrap) as raw:
             self.producer = producer_id(raw)
-        self.ledger = txn.Producer(self.bootstrap, "ledger")
+        self.ledger = txn.Producer(self.bootstrap, "ledger", timeout_ms=600000)
         self.ledger.init()
         self.rounds = 0
         self.split = b""
@@ -73,7 +73,7 @@ class Shop:
         self.op.send("src", *({"key": key, "value": "1"} for key in KEYS))
         self.split = batch(
             [b"v"] * len(KEYS), key=[key.encode() for key in KEYS],
-            producer=(*self.producer, self.rounds * len(KEYS)))
+            producer=(self.producer, 0, self.rounds * len(KEYS)))
         self.rounds += 1
         with Connection(self.bootstrap) as raw:
             assert produce(raw, "routed", self.split)["ErrorCode"] == 0

@@ -97,7 +97,7 @@ static bool cached_is_resident(int fd, uint64_t position, size_t bytes)
     for (uint64_t at = position - position % page; is_resident && at < end;
          at += CACHED_MAP_PAGES * page) {
         size_t span = (size_t)MIN(end - at, CACHED_MAP_PAGES * page);
-        void *map = mmap(NULL, span, PROT_NONE, MAP_SHARED, fd, (off_t)at);
+        void *map = mmap(NULL, span, PROT_READ, MAP_SHARED, fd, (off_t)at);
         unsigned char pages[CACHED_MAP_PAGES];
 
         if (map == MAP_FAILED) {

@@ -159,7 +159,9 @@ without_groups_it_is_the_machines_or_the_process_limit(void **unused)
     less = before;
     less.rlim_cur = (rlim_t)(all - 1) * MIB;
     assert_int_equal(setrlimit(RLIMIT_DATA, &less), 0);
-    assert_int_equal(mib_of(none), all - 1);
+    /* QEMU ignores a new limit. */
+    assert_int_equal(getrlimit(RLIMIT_DATA, &less), 0);
+    assert_int_equal(mib_of(none), MIN(all, less.rlim_cur / MIB));
     assert_int_equal(setrlimit(RLIMIT_DATA, &before), 0);
 }
 

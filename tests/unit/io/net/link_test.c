@@ -399,7 +399,7 @@ static void a_plain_link_from_beyond_loopback_is_refused(void **state)
 
 static void a_silent_link_is_closed(void **state)
 {
-    dialler.tick_ms = 20;
+    dialler.tick_ms = 200; /* an emulator needs that long for a handshake */
     open_both();
     bring_up();
     UNTIL(dialler.fault == LINK_SILENT);
