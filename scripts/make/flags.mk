@@ -20,6 +20,8 @@ RAFT := $(wildcard $(RAFT_DIR)/usr/lib/*/libraft.a $(RAFT_DIR)/usr/lib/libraft.a
 # Compiling.
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
     -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes
+# Our constants are enums, and some take part in floating-point arithmetic.
+WARN += $(if $(findstring clang,$(CC)),-Wno-enum-float-conversion)
 # A newer compiler has new warnings, which must not keep a user from the program.
 # For all other goals, a warning is an error.  WERROR=0 or 1 overrides that.
 USER_GOALS := all run install uninstall deb debhelper static stripped wheel image deps clean $(BIN)

@@ -224,7 +224,7 @@ static float store_activity(const struct history_item *item)
     }
     return store_or_zero(of[HISTORY_PRODUCED]) +
            store_or_zero(of[HISTORY_CONSUMED]) +
-           MIN(store_or_zero(of[HISTORY_LAG]) / (float)STORE_LAG_A_SCORE,
+           MIN(store_or_zero(of[HISTORY_LAG]) / STORE_LAG_A_SCORE,
                (float)STORE_LAG_SCORE_MAX);
 }
 
@@ -296,7 +296,7 @@ static bool store_make_room(struct history_store *store,
 
         if (quietest == NULL ||
             (!has_claim &&
-             store_activity(item) <= (float)STORE_MARGIN * quietest->score)) {
+             store_activity(item) <= STORE_MARGIN * quietest->score)) {
             return false;
         }
         store_drop(store, quietest, arena);
@@ -370,7 +370,7 @@ static void store_update(struct history_series *series, int64_t step,
 {
     series->sampled_step = step;
     series->score += (store_or_zero(store_activity(item)) - series->score) /
-                     (float)STORE_SCORE_STEPS;
+                     STORE_SCORE_STEPS;
     store_put(series, step, item->values);
 }
 

@@ -288,7 +288,7 @@ static uint32_t read_guess_bytes(const struct read_run *run, struct log *log)
     int64_t all = MAX(log_end_offset(log) - log_start_offset(log), span);
     double bytes = 2.0 * (double)log_bytes(log) * (double)span / (double)all;
 
-    return (uint32_t)MIN(bytes + (double)READ_SPARE_BYTES, (double)READ_BYTES);
+    return (uint32_t)MIN(bytes + READ_SPARE_BYTES, (double)READ_BYTES);
 }
 
 /* If the headers are not enough, the run is unchanged. */

@@ -52,7 +52,7 @@ bool compact_is_due(const struct compact_segment *segments, uint32_t count,
     if (late_ms > wall_ms && late_ms < INT64_MAX) {
         out->due_ms = MIN(out->due_ms, late_ms - wall_ms);
     }
-    return late_ms <= wall_ms || (double)dirty_bytes * (double)MILLION >
+    return late_ms <= wall_ms || (double)dirty_bytes * MILLION >
                                      (double)(clean_bytes + dirty_bytes) *
                                          (double)limits->dirty_millionths_min;
 }
