@@ -82,7 +82,7 @@ static void every_shorter_membership_is_refused(void **state)
 
 struct bad {
     const char *why;
-    char bytes[24];
+    char bytes[24 + 1];
 };
 
 static void what_no_library_writes_is_refused(void **state)
