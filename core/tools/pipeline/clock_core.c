@@ -37,11 +37,11 @@ static bool clock_is_stray(const int64_t *times, size_t followers)
 
 /* Whether the partition has reached the first of these timestamps. */
 static bool clock_trusts(const struct clock_partition *part,
-                         const int64_t *times, size_t count, int64_t wall_ms)
+                         const int64_t *times, size_t count)
 {
     size_t followers;
 
-    if (times[0] < 0 || times[0] <= part->newest_ms || times[0] > wall_ms) {
+    if (times[0] < 0 || times[0] <= part->newest_ms) {
         return false;
     }
     /* Only a jump is worth the look at many records. */
@@ -63,8 +63,9 @@ void clock_judge_next(struct clock_partition *part, const int64_t *times,
     if (times[0] < 0) {
         part->newest_ms = MAX(part->newest_ms, CLOCK_NO_TIMESTAMP);
     }
-    part->next_ms =
-        clock_trusts(part, times, count, wall_ms) ? times[0] : part->newest_ms;
+    part->next_ms = clock_trusts(part, times, count)
+                        ? MAX(MIN(times[0], wall_ms), part->newest_ms)
+                        : part->newest_ms;
     if (!is_unproven) {
         part->newest_ms = part->next_ms;
     }

@@ -218,8 +218,9 @@ void worker_merge_begin_round(struct worker *worker)
     merge->is_tight =
         worker_next_due_ms(worker) != STORE_NEVER &&
         store_bytes(worker->state.store) > worker_state_room_bytes(worker) / 2;
-    if (merge->is_tight && worker->writers.delivered_ms != 0) {
-        merge->stall_ms = MIN(merge->stall_ms, worker->writers.delivered_ms);
+    if (merge->is_tight && worker->writers.latest.delivered_ms != 0) {
+        merge->stall_ms =
+            MIN(merge->stall_ms, worker->writers.latest.delivered_ms);
     }
 }
 

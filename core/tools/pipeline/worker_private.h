@@ -34,7 +34,7 @@ struct worker_input {
      */
     int64_t awaited_ms;
     int64_t awaited_position;
-    int64_t delivered_ms; /* that of struct writers, before its last fetch */
+    int64_t delivered_ms; /* of the writers, as known before its last fetch */
 };
 
 /* A topic or view of `from`. */
@@ -66,17 +66,23 @@ struct merge {
     int64_t fetched_ms; /* client_now_ms() after the last fetch */
 };
 
+/* The earlier pipelines have processed all input before a wall time. */
+struct writers_progress {
+    int64_t delivered_ms; /* that time; 0: none is known */
+    int64_t confirmed_ms; /* since when it is known, by client_now_ms() */
+};
+
 /* The writers of the sources. See worker_writers.c. */
 struct writers {
     struct writers_source *sources; /* of the earlier pipelines */
     int32_t count;
     int32_t read_count; /* those that were read to their ends of asked_ms */
     struct arena arena; /* of these ends */
-    /* Wall times; 0: none. */
-    int64_t asked_ms;
-    int64_t delivered_ms; /* all input before it has been processed */
+    int64_t asked_ms;   /* the wall time before that; 0: there are none */
+    /* The last two, because one may come during each long fetch. */
+    struct writers_progress latest;
+    struct writers_progress before;
     /* Times of client_now_ms(). */
-    int64_t confirmed_ms; /* when delivered_ms was set */
     int64_t next_poll_ms;
     int64_t reconnected_ms; /* producers may be away until then */
 };

@@ -124,8 +124,9 @@ void worker_writers_poll(struct worker *worker)
         writers->read_count++;
     }
     if (writers->read_count == writers->count) {
-        writers->delivered_ms = writers->asked_ms;
-        writers->confirmed_ms = client_now_ms();
+        writers->before = writers->latest;
+        writers->latest =
+            (struct writers_progress){writers->asked_ms, client_now_ms()};
         writers->asked_ms = 0;
     }
     writers->next_poll_ms = client_now_ms() + WRITERS_POLL_MS;
@@ -142,8 +143,10 @@ void worker_writers_hold(const struct worker *worker,
         return;
     }
     /* An earlier fetch may lack the output that was confirmed. */
-    if (input->fetched->asked_ms >= writers->confirmed_ms) {
-        input->delivered_ms = writers->delivered_ms;
+    if (input->fetched->asked_ms >= writers->latest.confirmed_ms) {
+        input->delivered_ms = writers->latest.delivered_ms;
+    } else if (input->fetched->asked_ms >= writers->before.confirmed_ms) {
+        input->delivered_ms = writers->before.delivered_ms;
     }
     clock->is_at_end &= input->delivered_ms != 0;
     clock->asked_ms =

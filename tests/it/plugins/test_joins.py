@@ -169,6 +169,17 @@ def test_a_window_waits_for_a_paused_pipeline_before_it(op):
     assert json.loads(op.values("out", 1)[0])["count"] == 2
 
 
+def test_windows_close_behind_a_busy_pipeline_beside_a_quiet_source(op):
+    op.apply(pipeline("{ 'window', size = '1s', grace = '1s' }")
+             + "pipelines.first = { from = 'alone', to = 'a' }")
+
+    def has_result():
+        op.send("alone", "1")
+        return op.values("out")
+
+    until(has_result)
+
+
 def test_a_window_waits_for_producers_after_a_start(op):
     op.apply(pipeline("{ 'window', size = '1s', grace = '3s' }"))
     record = {"value": "1", "timestamp": now_ms() + 2000}

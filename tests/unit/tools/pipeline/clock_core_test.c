@@ -84,7 +84,7 @@ static int64_t judge(struct clock_partition *part, const int64_t *times,
 static void a_stray_timestamp_does_not_move_the_time(void **state)
 {
     const int64_t times[] = {10, 9000, 11, 1, -1, 12, 13, INT64_MAX};
-    const int64_t wanted[] = {10, 10, 11, 11, 11, 12, 13, 13};
+    const int64_t wanted[] = {10, 10, 11, 11, 11, 12, 13, WALL_MS};
     struct clock_partition part = {.newest_ms = CLOCK_HELD};
 
     (void)state;
