@@ -29,15 +29,14 @@ WITHOUT_LOGIN = [
         "ASSIGNORS", "ROUTERS", "TESTING")),
     *docs("views", "pipelines", "queues", "schemas", "monitoring", "console",
           "operating", "recovery", "backup")]
-WITH_LOGIN = docs("security", "views", "login", "rights", "remote", "audit",
-                  "quotas")
+WITH_LOGIN = docs("security", "view-rights", "login", "rights", "remote",
+                  "audit", "quotas")
 # These need other machines, so only their configs are checked.
 ELSEWHERE = docs("sql", "nearest-replica", "mirrors", "moving-from-kafka")
 GUIDES = list(dict.fromkeys(WITHOUT_LOGIN + WITH_LOGIN + ELSEWHERE))
 # Headings of sections that need running consumers or workers.
 SKIPPED = ("See the result", "Start with classic members",
            "Restart the first member", "Find a stuck job")
-SECURE_VIEWS = "## Give a user the view"
 
 
 class Newcomer(Reader):
@@ -66,13 +65,11 @@ class Newcomer(Reader):
         self.restart_with(*blocks(text, "lua"))
 
     def read_views(self, text: str) -> None:
-        before, after = text.split(SECURE_VIEWS)
-        self.follow(after if self.secure else before)
-        if not self.secure:
-            with pytest.MonkeyPatch.context() as patch:
-                patch.setenv("TOPIC", re.search(r"TOPIC=(\S+)", text)[1])
-                with Program(self.broker.bootstrap, "consumer.py") as consumer:
-                    until(lambda: len(consumer.lines) == 2, 120)
+        self.follow(text)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("TOPIC", re.search(r"TOPIC=(\S+)", text)[1])
+            with Program(self.broker.bootstrap, "consumer.py") as consumer:
+                until(lambda: len(consumer.lines) == 2, 120)
 
     def read_schemas(self, text: str) -> None:
         self.restart_with(blocks(text, "lua")[0])
@@ -129,6 +126,11 @@ def test_no_guide_replaces_the_config_or_is_left_out():
                                        re.M))}
     assert set(editing) <= set(GUIDES)
     assert [path for path, edits in editing.items() if "" in edits] == []
+
+
+def test_no_guide_without_a_login_secures_the_broker():
+    assert [path for path in WITHOUT_LOGIN
+            if "serve --secure" in page(path)] == []
 
 
 @pytest.mark.timeout(600)
