@@ -105,6 +105,20 @@ static int32_t trial_read_names(lua_State *lua, const char *field,
     return count;
 }
 
+static void trial_keep_topics(struct trial_processor *it,
+                              const struct plugin_spec *spec)
+{
+    it->sources_count = spec->pipeline.sources_count;
+    it->sources = arena_array(&it->arena, (size_t)it->sources_count,
+                              sizeof(*it->sources));
+    for (int32_t i = 0; i < it->sources_count; i++) {
+        it->sources[i] = arena_str(&it->arena, spec->pipeline.sources[i]);
+    }
+    if (spec->pipeline.targets_count == 1) {
+        it->target = arena_str(&it->arena, spec->pipeline.targets[0]);
+    }
+}
+
 /* Pushes the plugin with the options of the table at 1. A processor gets the
  * `from` and `to` of the table at 2. */
 static int trial_plugin(lua_State *lua)
@@ -149,6 +163,7 @@ static int trial_plugin(lua_State *lua)
         return luaL_error(lua, "%s", why.text);
     }
     kept->processor = &trial->processors[trial->count];
+    trial_keep_topics(kept->processor, &spec);
     trial->plugins[trial->count++] = kept->plugin;
     return 1;
 }

@@ -20,7 +20,10 @@ int trial_fetch(lua_State *lua);
 
 struct trial_processor {
     struct dry_run run;
-    struct arena arena; /* for the names of its lookups */
+    struct arena arena;  /* for the names of its topics */
+    struct str *sources; /* the `from` of t.plugin */
+    int32_t sources_count;
+    struct str target; /* null unless `to` has exactly one topic */
     int64_t clock_ms;
     int64_t offset; /* of the next record */
 };

@@ -10,7 +10,7 @@
 enum { TRIAL_NEW_TIMERS_MAX = 100000 };
 
 /* Appends the emits to the list at the top. Raises unless the call is done. */
-static void trial_add_emits(lua_State *lua,
+static void trial_add_emits(lua_State *lua, const struct trial_processor *it,
                             const struct processor_result *result)
 {
     if (result->outcome != PROCESSOR_DONE) {
@@ -21,7 +21,8 @@ static void trial_add_emits(lua_State *lua,
         const struct processor_emit *emit = &result->emits[i];
 
         lua_newtable(lua);
-        plugin_set_text(lua, "topic", emit->topic);
+        plugin_set_text(lua, "topic",
+                        str_is_null(emit->topic) ? it->target : emit->topic);
         plugin_set_text(lua, "key", emit->record.key);
         plugin_set_text(lua, "value", emit->record.value);
         plugin_push_headers(
@@ -38,6 +39,28 @@ static void trial_add_emits(lua_State *lua,
     }
 }
 
+/* The topic of the record at 2; without one, the first source. Raises unless it
+ * is in `from`. */
+static struct str trial_find_source(lua_State *lua,
+                                    const struct trial_processor *it,
+                                    struct str topic)
+{
+    if (it->sources_count == 0) {
+        return topic;
+    }
+    for (int32_t i = 0; i < it->sources_count; i++) {
+        if (str_eq(topic, it->sources[i])) {
+            return topic;
+        }
+    }
+    if (lua_getfield(lua, 2, "topic") != LUA_TNIL) {
+        luaL_error(lua,
+                   "the record's topic \"%s\" is not in the `from` of t.plugin",
+                   topic.ptr);
+    }
+    return it->sources[0];
+}
+
 int trial_process(lua_State *lua)
 {
     struct trial_processor *it = trial_check_processor(lua);
@@ -50,14 +73,14 @@ int trial_process(lua_State *lua)
     lua_getfield(lua, 2, "timestamp");
     timestamp_ms = luaL_optinteger(lua, -1, it->clock_ms);
     it->clock_ms = MAX(it->clock_ms, timestamp_ms);
-    it->run.context.topic = batch.context->topic;
+    it->run.context.topic = trial_find_source(lua, it, batch.context->topic);
     result = dry_run_process(&it->run, &batch, it->offset++, timestamp_ms);
     lua_newtable(lua);
     if (result.outcome == PROCESSOR_DEAD_LETTER) {
         lua_pushstring(lua, result.reason.ptr);
         return 2;
     }
-    trial_add_emits(lua, &result);
+    trial_add_emits(lua, it, &result);
     return 1;
 }
 
@@ -82,7 +105,7 @@ int trial_advance(lua_State *lua)
         }
         vm_check_deadline(lua);
         result = processor_on_due(it->run.processor, due.due_ms);
-        trial_add_emits(lua, &result);
+        trial_add_emits(lua, it, &result);
     }
     return 1;
 }

@@ -107,7 +107,10 @@ static enum err input_json(struct input *input, struct str line,
         out.record.headers = headers;
         out.record.headers_count += (int32_t)input->header_count;
     }
-    return input_add(input, &out, why);
+    input->topic = in.topic;
+    err = input_add(input, &out, why);
+    input->topic = STR_NULL;
+    return err;
 }
 
 bool input_is_envelope(struct str line)

@@ -33,6 +33,7 @@ struct input {
                     struct why *why);
     void *arg;
     struct lines lines;
+    struct str topic; /* out, for add(): the record's "topic"; may be null */
     int64_t blank_records; /* out: blank lines that became records */
     struct arena arena; /* private from here on: of the record that is read */
     char *blank; /* blank lines with their ends: records if more follows */

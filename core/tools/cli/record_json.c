@@ -183,6 +183,8 @@ static enum err record_json_take(const struct jsontree *in,
         out->partition = (int32_t)in->whole;
         return record_json_number(in, 0, INT32_MAX, why);
     case RECORD_JSON_TOPIC:
+        out->topic = in->text;
+        return ERR_NONE;
     case RECORD_JSON_OFFSET:
         return ERR_NONE;
     case RECORD_JSON_MEMBERS:

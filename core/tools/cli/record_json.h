@@ -15,6 +15,7 @@ struct record_json {
     struct batch_record record; /* timestamp: -1 where none is given */
     struct str decoded;         /* null: none is given, as for decoded_key */
     struct str decoded_key;
+    struct str topic; /* null: none is given */
     bool has_timestamp;
     int32_t partition; /* -1: none is given */
     bool complete;     /* it has all members that `consume --json` prints; also
@@ -22,7 +23,7 @@ struct record_json {
 };
 
 /* An object with "value" or "value_base64", and perhaps "key", "headers",
- * "timestamp", "partition", "topic" and "offset"; the last two are not used.
+ * "timestamp", "partition", "topic" and "offset"; the last one is not used.
  * The record is in the arena.
  * Errors: ERR_INVALID, why says what is wrong. */
 MUST_USE enum err record_json_read(struct str line, struct arena *arena,

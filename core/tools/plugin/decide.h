@@ -72,6 +72,9 @@ struct decide {
     /* Borrowed; NULL: none. They need a records_max of 1. */
     const struct topic_checks *checks;
     struct plugin_context context;
+    /* Borrowed. For a processor, the topic of the next record; null: the
+     * context's. */
+    struct str record_topic;
     int32_t partitions;
     /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */
     int32_t records_max;

@@ -55,8 +55,12 @@ enum err decide_processor_add(struct decide *decide,
     if (trial_batch(&decide->arena, record, 1, &batch)) {
         return why_set(why, ERR_TOO_LARGE, "the record is too large");
     }
+    if (!str_is_null(decide->record_topic)) {
+        decide->dry_run.context.topic = decide->record_topic;
+    }
     begun_ns = watchdog_now_ns();
     result = dry_run_process(&decide->dry_run, &batch, line, record->timestamp);
+    decide->dry_run.context.topic = decide->context.topic;
     decide->spent_ns += watchdog_now_ns() - begun_ns;
     decide->records++;
     decide_processor_take(decide, &result, &decision);

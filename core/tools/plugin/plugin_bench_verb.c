@@ -31,6 +31,7 @@ struct bench_job {
     struct record_encoder encoder;
     struct emits emits;
     struct verdicts verdicts;
+    struct input input;   /* of the current round */
     int round;            /* only the first one is counted */
     enum input_form form; /* of the lines, as the first round found it */
     int64_t *from; /* records of each partition: as clients sent them ... */
@@ -76,6 +77,7 @@ static enum err bench_add(void *arg, const struct sender_record *record,
                        ? ERR_NONE
                        : record_encoder_apply(&job->encoder, &given, why);
 
+    job->decide.record_topic = job->input.topic;
     return err ? err
                : decide_add(&job->decide, &given, record->partition,
                             record->line, why);
@@ -84,40 +86,41 @@ static enum err bench_add(void *arg, const struct sender_record *record,
 /* Decides about all records of the file, once. */
 static enum err bench_round(struct bench_job *job, int fd, struct why *why)
 {
-    struct input input = {.add = bench_add, .arg = job, .lines.fd = fd};
+    struct input *input = &job->input;
     enum err err = ERR_NONE;
     struct str line;
 
-    if (!input_options(&input, job->cli.args, true)) {
+    *input = (struct input){.add = bench_add, .arg = job, .lines.fd = fd};
+    if (!input_options(input, job->cli.args, true)) {
         return why_set(why, ERR_INVALID, "nothing was measured");
     }
     if (job->round == 0 && args_has(job->cli.args, "encode") &&
         record_encoder_open(&job->encoder, &job->decide.context.decoder,
-                            decide_source(&job->decide), &input,
+                            decide_source(&job->decide), input,
                             job->cli.args->arena, why)) {
         return ERR_NOT_FOUND;
     }
-    input.encodes_values = job->encoder.value.newest != NULL;
-    input.encodes_keys = job->encoder.key.newest != NULL;
-    input.form = job->round == 0 ? input.form : job->form;
+    input->encodes_values = job->encoder.value.newest != NULL;
+    input->encodes_keys = job->encoder.key.newest != NULL;
+    input->form = job->round == 0 ? input->form : job->form;
     while (!err && !client_stop) {
-        if (lines_take(&input.lines, &line)) {
-            err = input_line(&input, line, why);
-        } else if (input.lines.over) {
+        if (lines_take(&input->lines, &line)) {
+            err = input_line(input, line, why);
+        } else if (input->lines.over) {
             break;
         } else {
-            err = lines_read(&input.lines, why);
+            err = lines_read(&input->lines, why);
         }
     }
     if (err) {
         err = why_wrap(why, err, "%s, line %" PRId64,
-                       args_value(job->cli.args, "input"), input.lines.number);
+                       args_value(job->cli.args, "input"), input->lines.number);
     } else {
         err = decide_flush(&job->decide, why);
         decide_processor_finish(&job->decide);
     }
-    job->form = input.form;
-    input_free(&input);
+    job->form = input->form;
+    input_free(input);
     return err;
 }
 

@@ -297,9 +297,16 @@ int plugin_verb_replay(const struct args *args)
         .emits = {.is_json = args_has(args, "json"), .is_of_topic = true},
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = replay_count}};
     bool is_of_group = !args_has(args, "topic");
+    size_t topics_count;
     int64_t last;
 
     job.decide.arg = &job;
+    (void)args_values(args, "topic", &topics_count);
+    if (topics_count > 1) {
+        cli_misuse(&job.cli, "--topic: a replay reads only one topic; to try a "
+                             "processor with several sources, declare its "
+                             "pipeline and run `tidemark plan`");
+    }
     if (is_of_group && !args_has(args, "group")) {
         cli_misuse(&job.cli, "--topic TOPIC is missing; for an "
                              "assignor, --group GROUP");

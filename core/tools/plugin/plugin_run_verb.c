@@ -226,6 +226,7 @@ static enum err run_add(void *arg, const struct sender_record *record,
                        ? ERR_NONE
                        : record_encoder_apply(&job->encoder, &given, why);
 
+    job->decide.record_topic = job->input.topic;
     return err ? err
                : decide_add(&job->decide, &given, record->partition,
                             record->line, why);

@@ -1,9 +1,12 @@
 """`tidemark plugin` with processors."""
 import json
+import shutil
 
 import pytest
 
 import calls
+from clients import ROOT
+from pages import blocks, section
 from plugin_folders import Kit
 from records import batch
 
@@ -151,3 +154,43 @@ def test_a_test_file_has_lookups_dead_letters_and_failures(kit):
 def test_check_explains_a_slip(kit, fields, message):
     kit.plugin("slip", f"return {{ api = 1, {fields} }}")
     assert message in kit.run("check", "slip", code=1)
+
+
+def test_a_line_names_the_topic_of_its_record(kit):
+    kit.plugin("source", """return { api = 1, on_record = function(record, ctx)
+      assert(record.topic == ctx.topic and record.topic:find(record.value))
+      tm.emit { value = record.topic } end }""")
+    given = '{"topic":"a","value":"a"}\n{"value":"test"}\n'
+    rows = kit.rows("run", "source", "--records", given=given)
+    assert emits(rows, "value") == [("a",), ("test",)]
+    (kit.path / "lines").write_text(given)
+    kit.run("bench", "source", "--records", "--input", "lines")
+
+
+def test_replay_refuses_several_topics(kit):
+    assert "`tidemark plan`" in kit.run(
+        "replay", "once", "--topic", "a", "--topic", "b", "--data", "none",
+        code=2)
+
+
+def test_a_test_file_follows_from_and_to(kit):
+    kit.plugin("source", """return { api = 1, on_record = function(record)
+      tm.emit { value = record.topic } end }""")
+    kit.plugin("source_test", """
+      local p = t.plugin({}, { from = { "a", "b" }, to = { "out" } })
+      t.test("defaults", function()
+        local emit = p:process(t.record {})[1]
+        t.eq({ emit.topic, emit.value }, { "out", "a" })
+        t.eq(p:process(t.record { topic = "b" })[1].value, "b")
+      end)
+      t.fails("another topic", function()
+        p:process(t.record { topic = "c" })
+      end, "is not in the `from`")""")
+    assert kit.run("test", "source").endswith("2 passed, 0 failed\n")
+
+
+def test_the_example_with_two_sources_passes(kit):
+    shutil.copytree(ROOT / "plugins", kit.path / "plugins", dirs_exist_ok=True)
+    kit.plugin("join_test", *blocks(
+        section("Processors", "plugins/TESTING.md"), "lua"))
+    assert kit.run("test", "join").endswith("1 passed, 0 failed\n")
