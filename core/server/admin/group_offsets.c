@@ -50,6 +50,12 @@ static void listing_head(const struct group_listing *o)
     bool has_pipeline =
         !str_is_null(pipeline) &&
         pipelines_find(state->topics.pipelines, pipeline) != NULL;
+    bool has_state =
+        has_pipeline &&
+        image_find_topic(controller_image(call->options->controller),
+                         arena_printf(&call->arena,
+                                      "%.*s" PIPELINE_STATE_SUFFIX,
+                                      STR_ARG(pipeline))) != NULL;
 
     ADMIN_ROW(
         call, JSON_TEXT("group", o->group_id), JSON_BOOL("exists", exists),
@@ -58,7 +64,8 @@ static void listing_head(const struct group_listing *o)
                   last == NULL ? NULL : correction_kind_name(last->kind)),
         JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
         JSON_NUMBER("lost", o->lost),
-        JSON_IF(has_pipeline, JSON_TEXT("pipeline", pipeline)));
+        JSON_IF(has_pipeline, JSON_TEXT("pipeline", pipeline)),
+        JSON_IF(has_state, JSON_BOOL("has_state", true)));
 }
 
 /* admin_rows()'s row */

@@ -1,8 +1,10 @@
 /* dlq_replay_verb.c - dlq replay: options, the dry run, progress and summary.
  */
 #include "base/streams.h"
+#include "metadata/model/pipeline_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
+#include "tools/client/ask.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/configs.h"
 #include "tools/dlq/dlq_letter_core.h"
@@ -236,8 +238,62 @@ static bool dlq_job_note_pipeline(void *arg, const struct receiver_record *in)
     return false;
 }
 
+struct dlq_pipeline {
+    struct str name;
+    bool has_several_sources;
+};
+
+/* The row of live.pipelines. */
+static void dlq_job_note_sources(void *arg, const struct jsontree *row,
+                                 struct str text)
+{
+    struct dlq_pipeline *pipeline = arg;
+    const struct jsontree *first = jsontree_member(row, "sources")->first;
+
+    (void)text;
+    pipeline->has_several_sources |=
+        str_eq(jsontree_member(row, "name")->text, pipeline->name) &&
+        first != NULL && first->next != NULL;
+}
+
+/* A second pipeline would lack the state, and see only one source. */
+static enum err dlq_job_advise(struct cli *cli, struct dlq_topic *dlq)
+{
+    struct dlq_pipeline pipeline = {.name = dlq->topic};
+    struct str state = arena_printf(&dlq->arena, "%.*s" PIPELINE_STATE_SUFFIX,
+                                    STR_ARG(dlq->topic));
+    struct metadata_response_topic *topic;
+    bool has_state =
+        !client_topic_for(dlq->client, state, false, CLIENT_NO_LEADERS,
+                          &dlq->arena, &topic, NULL);
+    const char *place = has_state ? NULL : cli_place_of_client(cli, &cli->why);
+
+    if (place != NULL) {
+        (void)!ask(place, STR_LIT("{\"verb\":\"live.pipelines\"}"),
+                   dlq_job_note_sources, &pipeline, NULL);
+    }
+    if (!has_state && !pipeline.has_several_sources) {
+        return why_set(&cli->why, ERR_INVALID,
+                       "the dead letters of a pipeline cannot be replayed: to "
+                       "process them, declare a pipeline with from = \"%.*s\" "
+                       "and the same targets",
+                       STR_ARG(dlq->name));
+    }
+    return why_set(
+        &cli->why, ERR_INVALID,
+        "the dead letters of a pipeline cannot be replayed: to process them, "
+        "rewind it, which writes all its output again. Apply paused = true, "
+        "run `tidemark group reset " PIPELINE_ID_PREFIX "%.*s --to first`%s, "
+        "and remove paused",
+        STR_ARG(dlq->topic),
+        has_state ? arena_printf(&dlq->arena, " and `tidemark topic delete %s`",
+                                 state.ptr)
+                        .ptr
+                  : "");
+}
+
 /* The letters of a pipeline have no topic to go back to. */
-static enum err dlq_job_refuse_pipeline(struct dlq_topic *dlq, struct why *why)
+static enum err dlq_job_refuse_pipeline(struct cli *cli, struct dlq_topic *dlq)
 {
     bool is_pipeline = false;
     struct dlq_visitor visitor = {.take = dlq_job_note_pipeline,
@@ -253,16 +309,9 @@ static enum err dlq_job_refuse_pipeline(struct dlq_topic *dlq, struct why *why)
     for (int32_t p = 0; !err && !is_pipeline && p < dlq->partitions; p++) {
         err = dlq_topic_read(dlq, p,
                              (struct dlq_range){dlq->first[p], dlq->end[p]},
-                             &visitor, why);
+                             &visitor, &cli->why);
     }
-    return is_pipeline
-               ? why_set(
-                     why, ERR_INVALID,
-                     "the dead letters of a pipeline cannot be replayed: to "
-                     "process them, declare a pipeline with from = \"%.*s\" "
-                     "and the same targets",
-                     STR_ARG(dlq->name))
-               : err;
+    return is_pipeline ? dlq_job_advise(cli, dlq) : err;
 }
 
 int dlq_verb_replay_sent(const struct args *args,
@@ -296,7 +345,7 @@ int dlq_verb_replay_sent(const struct args *args,
     if (dlq_topic_connect(cli, dlq) &&
         cli_check(cli,
                   dlq_topic_open(dlq, str_of(args->operands[0]), &cli->why)) &&
-        cli_check(cli, dlq_job_refuse_pipeline(dlq, &cli->why)) &&
+        cli_check(cli, dlq_job_refuse_pipeline(cli, dlq)) &&
         (request != NULL
              ? dlq_fix_open_sent(fix, cli, request, dlq->topic, dlq->partitions)
              : dlq_fix_open(fix, cli, dlq->topic, dlq->partitions))) {

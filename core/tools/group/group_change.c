@@ -6,6 +6,7 @@
 #include "base/jsonwrite.h"
 #include "base/map.h"
 #include "base/shell_word.h"
+#include "metadata/model/pipeline_core.h"
 #include "tools/group/group_show.h"
 #include "tools/cli/print.h"
 #include <inttypes.h>
@@ -42,6 +43,7 @@ static void group_change_take_head(const struct group_change_answer *answer,
     group->exists = jsontree_member(row, "exists")->whole != 0;
     group->pipeline =
         arena_str(answer->arena, jsontree_member(row, "pipeline")->text);
+    group->has_state = jsontree_member(row, "has_state")->whole != 0;
     group->refusal =
         arena_str(answer->arena, jsontree_member(row, "refusal")->text);
     group->last_change =
@@ -305,9 +307,45 @@ static void group_change_tell(struct group_change *change)
     putchar('\n');
 }
 
+static bool group_change_rewinds(const struct group_changed *group)
+{
+    for (const struct group_offset *o = group->offsets; o; o = o->next) {
+        if (o->wanted >= 0 && o->wanted < o->committed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void group_change_note_rewind(const struct group_changed *group,
+                                     struct arena *arena, FILE *out)
+{
+    print_text(out,
+               arena_printf(arena,
+                            "note: pipeline \"%.*s\" writes its output again, "
+                            "so the consumers and "
+                            "pipelines that read its targets get it twice\n",
+                            STR_ARG(group->pipeline)));
+    if (group->has_state) {
+        print_text(out, arena_printf(
+                            arena,
+                            "note: its state stays, so a join or window finds "
+                            "these records "
+                            "late, and other scripts count them twice. To "
+                            "start without it, run "
+                            "`tidemark topic delete %.*s" PIPELINE_STATE_SUFFIX
+                            "` while the pipeline is paused\n",
+                            STR_ARG(group->pipeline)));
+    }
+}
+
 static void group_change_warn(const struct group_change *change, FILE *out)
 {
     for (const struct group_changed *g = change->groups; g; g = g->next) {
+        if (change->kind == GROUP_CHANGE_RESET && !str_is_null(g->pipeline) &&
+            group_change_rewinds(g)) {
+            group_change_note_rewind(g, change->arena, out);
+        }
         if (group_change_deletes(change) && !str_is_null(g->pipeline)) {
             print_text(
                 out,

@@ -27,6 +27,7 @@ struct group_changed {
     struct str name;
     bool exists;
     struct str pipeline;    /* that uses it; null: none */
+    bool has_state;         /* the pipeline's NAME.state exists */
     struct str refusal;     /* why it cannot change now; null: it can */
     struct str last_change; /* "reset", "undo", "delete"; null: none is known */
     int64_t changed_at_ms;

@@ -120,21 +120,25 @@ void group_show(struct group_change *change, const struct group_sum *sum,
     struct arena *arena = change->arena;
     const char *whose = group_show_whose(change);
     const char *bound = sum->has_queues ? "at most " : "";
+    const struct args *args = change->cli->args;
+    const char *will =
+        args_has(args, "yes") && !args_has(args, "dry-run") ? "will" : "would";
     struct str text;
 
     group_show_table(change, out);
     if (change->kind == GROUP_CHANGE_DELETE) {
         text = arena_printf(
-            arena, "%s would be deleted with %s\n", whose,
+            arena, "%s %s be deleted with %s\n", whose, will,
             group_show_many(arena, sum->offsets, "committed offset"));
     } else if (change->kind == GROUP_CHANGE_DELETE_OFFSETS) {
         text = arena_printf(
-            arena, "%s of %s would be deleted\n",
-            group_show_many(arena, sum->offsets, "committed offset"), whose);
+            arena, "%s of %s %s be deleted\n",
+            group_show_many(arena, sum->offsets, "committed offset"), whose,
+            will);
     } else {
         text = arena_printf(
-            arena, "%s of %s would change: %s%s skipped, %s%s read again\n",
-            group_show_many(arena, sum->changed, "offset"), whose, bound,
+            arena, "%s of %s %s change: %s%s skipped, %s%s read again\n",
+            group_show_many(arena, sum->changed, "offset"), whose, will, bound,
             group_show_many(arena, sum->skipped, "record"), bound,
             group_show_many(arena, sum->repeated, "record"));
     }

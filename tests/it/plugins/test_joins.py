@@ -377,3 +377,37 @@ def test_a_large_first_source_leaves_the_trial_room_for_the_second(op):
 def test_a_wrong_declaration_is_refused(tmp_path, config, words):
     (tmp_path / "config.lua").write_text(config)
     assert words in Operator(tmp_path, tmp_path).run("config", "check", code=1)
+
+
+def test_replay_and_reset_say_how_to_process_records_again(op):
+    def declared(keys: str) -> str:
+        return TOPICS + "pipelines = {" + "".join(
+            f"{name} = {{ from = {sources}, to = 'out', {keys} "
+            f"processor = {processor} }},"
+            for name, sources, processor in (
+                ("one", "'a'", "'s'"), ("two", "{ 'a', 'b' }", "'s'"),
+                ("p", "{ 'a', 'b' }", "{ 'join', within = '1h' }"))) + "}"
+
+    def reset(name: str, to: str, flag: str) -> str:
+        return op.run("group", "reset", f"tidemark.pipeline.{name}", "--to",
+                      to, flag)
+
+    op.apply(declared(""), s="""return { api = 1,
+      on_record = function() return tm.dead_letter("odd") end }""")
+    op.send("a", {"value": "no key"})
+    advice = {}
+    for name in ("one", "two", "p"):
+        op.values(f"{name}.dlq", 1)
+        advice[name] = op.run("dlq", "replay", name, code=1)
+    assert 'from = "one.dlq"' in advice["one"]
+    assert "group reset tidemark.pipeline.two --to first`, " in advice["two"]
+    assert "--to first` and `tidemark topic delete p.state`" in advice["p"]
+
+    op.apply(declared("paused = true,"))
+    until(lambda: not op.rows("sql", "select pid from pipelines where pid"))
+    assert "note" not in reset("p", "end", "--dry-run")
+    said = reset("two", "first", "--dry-run")
+    assert "would change" in said and "output again" in said
+    assert "state" not in said
+    said = reset("p", "first", "--yes")
+    assert "would" not in said and "`tidemark topic delete p.state`" in said
