@@ -31,6 +31,23 @@ struct setting_given settings_fields_entry(struct settings_work *work,
         table->source};
 }
 
+/* The end of the message about an unknown key. */
+static const char *fields_hint(struct arena *arena, const struct value *table,
+                               const struct setting *fields, struct str key)
+{
+    for (size_t i = 0; fields == settings_of_pipeline && i < table->table.count;
+         i++) {
+        if (str_eq(table->table.keys[i], STR_LIT("processor"))) {
+            return arena_printf(arena,
+                                " (for an option of the processor, write "
+                                "processor = { \"NAME\", %.*s = ... })",
+                                STR_ARG(key))
+                .ptr;
+        }
+    }
+    return "";
+}
+
 static void fields_refuse_key(struct settings_work *work,
                               const struct setting_given *table, size_t at,
                               const struct setting *fields, size_t count)
@@ -41,6 +58,7 @@ static void fields_refuse_key(struct settings_work *work,
     struct str key = table->value->table.keys[at];
     struct setting_given given = {&table->value->table.items[at], table->path,
                                   table->source};
+    const char *hint = fields_hint(arena, table->value, fields, key);
     const char *all = "";
     const char *nearest;
     int64_t position;
@@ -62,12 +80,12 @@ static void fields_refuse_key(struct settings_work *work,
                                "\"NAME\", on_error = ... }");
     } else if (nearest != NULL) {
         settings_fields_refuse(work, &given,
-                               "unknown key \"%.*s\"; did you mean \"%s\"?",
-                               STR_ARG(key), nearest);
+                               "unknown key \"%.*s\"; did you mean \"%s\"?%s",
+                               STR_ARG(key), nearest, hint);
     } else {
         settings_fields_refuse(work, &given,
-                               "unknown key \"%.*s\"; the keys are %s",
-                               STR_ARG(key), all);
+                               "unknown key \"%.*s\"; the keys are %s%s",
+                               STR_ARG(key), all, hint);
     }
 }
 

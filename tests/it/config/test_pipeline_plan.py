@@ -47,6 +47,8 @@ def test_a_check_names_each_mistake(site):
         "q0 = 'count'": "expected a table",
         f"q1 = {{ {ends}, pasued = true }}": 'did you mean "paused"',
         f"q2 = {{ {ends}, on_error = 'skip' }}": "belongs to the processor",
+        f"q8 = {{ {ends}, processor = 'join', within = '1h' }}":
+            'write processor = { "NAME", within = ... }',
         f"q3 = {{ {ends}, start = 'last' }}": "first",
         f"q4 = {{ {ends}, lookup = 'x' }}": "only a processor",
         f"q5 = {{ {ends}, lookup = 'c', processor = 'count' }}": "compacted",
