@@ -230,6 +230,16 @@ struct str args_verb(const struct args_command *command)
     return str_of(blank == NULL ? NULL : blank + 1);
 }
 
+/* Whether "NOUN list" was typed, and the command is "NOUN status". */
+static bool args_is_its_list(const struct args_command *command,
+                             struct str noun, struct str typed)
+{
+    return str_eq(args_verb(command), STR_LIT("status")) &&
+           typed.len > noun.len && str_eq(str_sub(typed.ptr, noun.len), noun) &&
+           str_eq(str_sub(typed.ptr + noun.len, typed.len - noun.len),
+                  STR_LIT(" list"));
+}
+
 /* "; did you mean: ..." with the command whose name is nearest, or else with
  * all commands that have the nearest verb ("list", "create orders"). first: the
  * first word that was typed; both: with the second one. */
@@ -248,6 +258,10 @@ static void args_suggest(const struct args_group *groups, size_t count,
 
             args_guess(&name, whole, whole);
             args_guess(&word, noun, noun);
+            if (args_is_its_list(command, noun, both)) {
+                name.nearest = whole;
+                name.distance = 0;
+            }
             if (!str_is_null(args_verb(command))) {
                 args_guess(&word, args_verb(command), args_verb(command));
             }

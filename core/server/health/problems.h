@@ -150,7 +150,7 @@ void problems_find_missing_login(struct problems *problems);
 bool problems_lacks_login(const struct settings *settings,
                           const struct auth *auth);
 #define PROBLEM_LOGIN_TEXT                                                     \
-    "nobody can log in to broker %d, so its clients see no topics: "           \
+    "nobody can log in to broker %d, so its clients are denied: "              \
     "security.mode is \"enforce\", and no listener has a login"
 #define PROBLEM_LOGIN_REMEDY                                                   \
     "start it with `tidemark serve --secure`; or, to allow everything, write " \

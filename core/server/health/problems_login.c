@@ -8,9 +8,12 @@
 #include "security/sasl/issuer.h"
 #include "base/map.h"
 
+/* A right of User:* on some topics counts only if a config declares the mode.
+ * Otherwise both are left from a start with a login. */
 static bool login_is_optional(const struct auth *auth)
 {
     struct principal anonymous = {.name = STR_LIT(PRINCIPAL_ANONYMOUS)};
+    struct access all_topics = {ACL_DESCRIBE, ACL_TOPIC, STR_LIT("*")};
 
     for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
         const struct acl *acl = auth_acl_at(auth, i);
@@ -20,8 +23,9 @@ static bool login_is_optional(const struct auth *auth)
             return true;
         }
     }
-    return authorizer_is_superuser(auth, &anonymous) ||
-           authorizer_allows_any(auth, &anonymous, ACL_DESCRIBE, ACL_TOPIC);
+    return authorizer_decide(auth, &anonymous, &all_topics).is_allowed ||
+           (auth->mode_origin.is_declared &&
+            authorizer_allows_any(auth, &anonymous, ACL_DESCRIBE, ACL_TOPIC));
 }
 
 bool problems_lacks_login(const struct settings *settings,

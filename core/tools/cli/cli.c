@@ -26,8 +26,15 @@ bool cli_take_code(struct cli *cli, int code)
 
 bool cli_check(struct cli *cli, enum err err)
 {
+    bool lacks_login = cli_is_ok(cli) && cli->client != NULL &&
+                       cli->client_place == NULL &&
+                       client_remedy(err)[0] != '\0';
+
     if (err) {
         cli_take_code(cli, cli_failed(&cli->why));
+    }
+    if (lacks_login) {
+        fputs("note: " CLI_NO_LOGIN "\n", stderr);
     }
     return !err;
 }

@@ -6,6 +6,11 @@
 #include "tools/cli/cli.h"
 #include "tools/client/client.h"
 
+#define CLI_NO_LOGIN                                                           \
+    "ACLs are enforced, and this command has no login: use --profile or "      \
+    "--data. If no listener has a login, start the broker with --secure; or, " \
+    "to allow everything, write security = { mode = \"off\" } in config.lua "  \
+    "and run `tidemark apply`"
 #define CLI_DEFAULT_SERVER "127.0.0.1:9092"
 
 /* From here on, signals set client_stop instead of ending the process. */

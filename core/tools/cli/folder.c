@@ -47,8 +47,11 @@ static char *folder_ask(struct client *client, struct arena *arena,
         return NULL;
     }
     if (response.results_count < 1) {
-        (void)why_set(why, ERR_NOT_FOUND,
-                      "the broker does not name its data folder: use --data");
+        (void)why_set(
+            why, ERR_NOT_FOUND, "%s",
+            response.error_code == ERR_CLUSTER_AUTHORIZATION_FAILED
+                ? CLI_NO_LOGIN
+                : "the broker does not name its data folder: use --data");
         return NULL;
     }
     *cluster_id = metadata.cluster_id;

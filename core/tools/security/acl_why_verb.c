@@ -83,7 +83,8 @@ static const char *why_hint(const struct audit_event *event, const char *remedy)
         return NULL;
     }
     if (str_eq(event->principal, STR_LIT(PRINCIPAL_ANONYMOUS))) {
-        return "for everybody without a login; or let the client log in";
+        return "for everybody without a login; or let the client log in (see "
+               "`tidemark doctor`)";
     }
     if (access.operation == ACL_IDEMPOTENT_WRITE) {
         return "or write on any topic";

@@ -201,3 +201,24 @@ def test_a_broker_says_that_nobody_can_log_in(tmp_path, start_broker):
     site.run("apply", "--yes")
     site.run("doctor")
     assert "\nt " in command(*listing).stdout
+
+
+def test_a_broker_without_its_login_names_the_way_back(tmp_path, start_broker):
+    site = Site(tmp_path, start_broker, """topics = { t = {} }
+      listeners = { { bind = "127.0.0.1:0", tls = "auto", sasl = true } }""")
+    site.run("acl", "allow", "User:*", "read", "--topic", "few")
+    site.restart("topics = { t = {} }")
+    server = ("--server", site.broker.bootstrap)
+    for told in (site.run("doctor", code=1).stdout, site.broker.log(),
+                 *(command(*words.split(), *server, code=1).stderr for words in
+                   ("produce t 1", "produce t 1 --encode", "topic create u",
+                    "dlq show t", "consume t --to end", "acl why"))):
+        assert "--secure" in told and told.count('mode = "off"') == 1, told
+    assert "tidemark doctor" in site.run("acl", "why").stdout
+    site.run("acl", "allow", "User:*", "read", "--topic", "*")
+    site.run("doctor")
+
+
+def test_a_missing_list_command_suggests_status():
+    assert "tidemark cluster status?" in command("cluster", "list",
+                                                 code=2).stderr
