@@ -9,16 +9,23 @@
 -- partner can come. A record that comes later than `grace` is a dead letter.
 local grouping = require "lib.grouping"
 
--- The state has two kinds of entries:
---   "TOPIC KEY"     the index of a key: the id and timestamp of each record
---   "TOPIC#ID KEY"  a record until no partner can come: its JSON and its key,
---                   and the rest of it as long as it would go to `unmatched`
-local ROW, ROW_BYTES = "<jj", 16
+-- The state has one entry for each key, "SOURCE,SOURCE KEY". It has a side for
+-- each source, in the order of their names, with a row for each waiting record.
+--   ENTRY  1 if its timer has work; that time; the timestamp up to which rows
+--          leave then; the lowest timestamp, the highest, and the lowest of an
+--          unmatched row; the last id; the numbers of rows; the two sides
+--   ROW    the timestamp; 1 while it is unmatched; an id; the JSON; the rest
+-- Each record rewrites its key's entry, so only the first few KiB of records are
+-- in their rows. Each other one is in the entry "ID#SOURCE,SOURCE KEY".
+local ENTRY, ROW, BODY = "<BjjjjjjHHs4s4", "<jBjs4s4", "<s4s4"
+local MARK_AT, INLINE_BYTES = 8, 4096
 local WAITING_MAX, OUTPUT_BYTES_MAX = 10000, 15 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
-local pack, unpack = string.pack, string.unpack
-local within, grace, unmatched, first, second, target, paths, opening, middle
+local pack, unpack, state = string.pack, string.unpack, tm.state
+local NONE = math.maxinteger
+local within, grace, unmatched, paths
+local first, second, lower, target, prefix, opening, middle
 
 -- Packs a string that may be nil.
 ---@param text string?
@@ -36,7 +43,8 @@ local function unpack_text(packed, at)
   return is_present == 1 and text or tm.NULL, after
 end
 
--- The parts that make a record whole again. Most values equal their JSON.
+-- The parts that make a record whole again, beside its key. Most values equal
+-- their JSON.
 ---@param record tidemark.Record
 ---@param json string
 ---@return string
@@ -50,11 +58,10 @@ local function pack_rest(record, json)
   return table.concat(parts)
 end
 
----@param packed string
-local function emit_unmatched(packed)
-  local json, at = unpack("<s4", packed)
-  local key, rest = unpack_text(packed, at)
-  if rest > #packed then return end
+---@param json string
+---@param packed string # the key and the rest
+local function emit_unmatched(json, packed)
+  local key, rest = unpack_text(packed, 1)
   local timestamp, form, after = unpack("<jc1", packed, rest)
   local value, headers = json, {}
   if form == "v" then value, after = unpack_text(packed, after) end
@@ -84,71 +91,128 @@ local function refuse_key(key, reason)
   error(TOO_MANY:format(("%q"):format(key:sub(1, 80)), reason), 0)
 end
 
----@param timestamp integer
----@return integer # the time from which no partner can come
-local function due_of(timestamp)
-  return timestamp + within + grace + 1
-end
+-- The record of the present call.
+local own_key, own_time, own_json, own_rest, is_first
 
--- Emits a pair with each waiting record of the other source that is near enough.
----@param record tidemark.Record
----@param key string
----@param timestamp integer
+---@param time integer
 ---@param json string
----@return boolean # whether it has a partner
-local function emit_pairs(record, key, timestamp, json)
-  local is_first = record.topic == first
-  local other = is_first and second or first
-  local index, bytes = tm.state.get(other .. " " .. key) or "", 0
-  for row = 1, #index, ROW_BYTES do
-    local id, other_time = unpack(ROW, index, row)
-    local name = math.abs(other_time - timestamp) <= within
-      and other .. "#" .. id .. " " .. key
-    local packed = name and tm.state.get(name)
-    if name and packed then
-      local other_json, at = unpack("<s4", packed)
-      local other_key, after = unpack_text(packed, at)
-      local value = is_first and opening .. json .. middle .. other_json .. "}"
-        or opening .. other_json .. middle .. json .. "}"
-      bytes = bytes + #value + #key + 64
-      if bytes > OUTPUT_BYTES_MAX then
-        refuse_key(key, "the pairs of one record exceed 15 MiB")
-      end
-      tm.emit { topic = target, value = value, headers = tm.NULL,
-        key = paths and key or is_first and record.key or other_key,
-        timestamp = math.max(timestamp, other_time) }
-      if after <= #packed then
-        tm.state.set(name, packed:sub(1, after - 1), due_of(other_time))
-      end
-    end
-  end
-  return bytes > 0
+---@param rest string # empty if the record's key is `own_key`
+---@return integer bytes
+local function emit_pair(time, json, rest)
+  local value = is_first and opening .. own_json .. middle .. json .. "}"
+    or opening .. json .. middle .. own_json .. "}"
+  rest = is_first and own_rest or rest
+  tm.emit { topic = target, value = value, headers = tm.NULL,
+    key = (paths or rest == "") and own_key or unpack_text(rest, 1),
+    timestamp = time > own_time and time or own_time }
+  return #value + #own_key + 64
 end
 
+-- Emits a pair with each row of the other source that is near enough.
+---@param name string
+---@param side string
+---@return string side # in which these rows are matched
+---@return integer alone # the lowest timestamp of an unmatched row
+---@return boolean has_partner
+local function emit_pairs(name, side)
+  local at, copied, alone, bytes, parts = 1, 1, NONE, 0, nil
+  while at <= #side do
+    local time, mark, id, json, rest, after = unpack(ROW, side, at)
+    if time - own_time <= within and own_time - time <= within then
+      if id > 0 then json, rest = unpack(BODY, state.get(id .. "#" .. name)) end
+      if bytes + #json + #own_json > OUTPUT_BYTES_MAX then
+        refuse_key(own_key, "the pairs of one record exceed 15 MiB")
+      end
+      bytes = bytes + emit_pair(time, json, rest)
+      if mark == 1 then
+        parts = parts or {}
+        parts[#parts + 1] = side:sub(copied, at + MARK_AT - 1) .. "\0"
+        copied = at + MARK_AT + 1
+      end
+    elseif mark == 1 and time < alone then
+      alone = time
+    end
+    at = after
+  end
+  return parts and table.concat(parts) .. side:sub(copied) or side, alone, bytes > 0
+end
+
+-- Unmatched rows leave on time. Others wait a little for each other, so that a
+-- pair needs only one timer, which has no work.
+---@param name string
+---@param due_min integer # later than its timer, also if `within` was lowered
+---@param earliest integer
+---@param latest integer
+---@param alone integer
+---@param last_id integer
+---@param ... integer|string # the numbers of rows, and the sides
+local function store(name, due_min, earliest, latest, alone, last_id, ...)
+  local leaving = earliest + within < latest and earliest + within or latest
+  if alone < leaving then leaving = alone end
+  local has_work = leaving < latest or alone < NONE or last_id > 0
+  local due = leaving + within + grace + 1
+  if due < due_min then due = due_min end
+  state.set(name, pack(ENTRY, has_work and 1 or 0, due, leaving, earliest, latest,
+    alone, last_id, ...), due)
+end
+
+-- Pairs the record with the waiting ones of its key, and lets it wait too.
+---@param record tidemark.Record
 ---@param topic string
----@param key string
----@param timestamp integer
----@param packed string
-local function remember(topic, key, timestamp, packed)
-  local index = tm.state.get(topic .. " " .. key) or ""
-  if #index >= WAITING_MAX * ROW_BYTES then
-    refuse_key(key, ("%d records of %s are waiting"):format(WAITING_MAX, topic))
+local function add_record(record, topic)
+  local name = prefix .. own_key
+  local packed, has_partner = state.get(name), false
+  local earliest, latest, alone, last_id = own_time, own_time, NONE, 0
+  local _, count, others, own, other = nil, 0, 0, "", ""
+  if packed then
+    local other_alone
+    _, _, _, earliest, latest, alone, last_id, count, others, own, other =
+      unpack(ENTRY, packed)
+    if topic ~= lower then count, others, own, other = others, count, other, own end
+    if count >= WAITING_MAX then
+      refuse_key(own_key, ("%d records of %s are waiting"):format(count, topic))
+    end
+    other, other_alone, has_partner = emit_pairs(name, other)
+    if not is_first then alone = other_alone end
+    if own_time < earliest then earliest = own_time end
+    if own_time > latest then latest = own_time end
   end
-  local id = index == "" and 1 or unpack(ROW, index, #index - ROW_BYTES + 1) + 1
-  tm.state.set(topic .. " " .. key, index .. pack(ROW, id, timestamp))
-  tm.state.set(topic .. "#" .. id .. " " .. key, packed, due_of(timestamp))
+  local json, rest, mark, id = own_json, own_rest, 0, 0
+  if unmatched and is_first and not has_partner then
+    rest, mark = pack_text(record.key) .. pack_rest(record, json), 1
+    if own_time < alone then alone = own_time end
+  end
+  if #own + #json + #rest > INLINE_BYTES then
+    id, last_id = last_id + 1, last_id + 1
+    state.set(id .. "#" .. name, pack(BODY, json, rest))
+    json, rest = "", ""
+  end
+  own, count = own .. pack(ROW, own_time, mark, id, json, rest), count + 1
+  if topic ~= lower then count, others, own, other = others, count, other, own end
+  store(name, 0, earliest, latest, alone, last_id, count, others, own, other)
 end
 
----@param name string # of the index
----@param id integer?
-local function forget(name, id)
-  local index = tm.state.get(name) or ""
-  for row = 1, #index, ROW_BYTES do
-    if unpack(ROW, index, row) == id then
-      index = index:sub(1, row - 1) .. index:sub(row + ROW_BYTES)
-      return tm.state.set(name, index ~= "" and index or nil)
+-- Removes the rows up to a timestamp, and emits the unmatched ones among them.
+---@param name string
+---@param side string
+---@param leaving integer
+---@param lowest { time: integer, alone: integer } # gets those of the other rows
+---@return string[] rows
+local function expire(name, side, leaving, lowest)
+  local at, kept = 1, {}
+  while at <= #side do
+    local time, mark, id, json, rest, after = unpack(ROW, side, at)
+    if time > leaving then
+      kept[#kept + 1], lowest.time = side:sub(at, after - 1), math.min(lowest.time, time)
+      if mark == 1 then lowest.alone = math.min(lowest.alone, time) end
+    elseif id > 0 then
+      json, rest = unpack(BODY, state.get(id .. "#" .. name))
+      state.set(id .. "#" .. name, nil)
     end
+    if time <= leaving and mark == 1 and unmatched then emit_unmatched(json, rest) end
+    at = after
   end
+  return kept
 end
 
 ---@param by string[]?
@@ -167,6 +231,8 @@ local function take_topics(sources, targets)
     error('join needs two sources, such as from = { "orders", "payments" }', 0)
   end
   first, second, target = sources[1], sources[2], targets[1]
+  lower = first < second and first or second
+  prefix = lower .. "," .. (lower == first and second or first) .. " "
   opening, middle = ('{"%s":'):format(first), (',"%s":'):format(second)
   if #targets ~= (unmatched and 2 or 1) or targets[2] ~= unmatched then
     error(unmatched and ('write to = { "PAIRS", "%s" }: first the topic of the \z
@@ -202,15 +268,16 @@ return {
     if env.sources then take_topics(env.sources, env.targets) end
   end,
   on_record = function(record)
-    local topic, timestamp = record.topic, grouping.time_of(record)
+    local topic, time = record.topic, grouping.time_of(record)
     if topic ~= first and topic ~= second then
       error("join needs a pipeline with two sources; `tidemark plan` tries it", 0)
     end
-    if due_of(timestamp) < timestamp then return grouping.too_far_ahead() end
+    if time + 2 * within + grace + 1 < time then return grouping.too_far_ahead() end
     -- Its earliest partner would have been due at this time.
-    if tm.state.is_late(timestamp + grace + 1) then return grouping.late(timestamp) end
-    local path = paths and paths[topic == first and 1 or 2]
-    local key, reason = grouping.key_of(record, path)
+    if tm.state.is_late(time + grace + 1) then return grouping.late(time) end
+    is_first = topic == first
+    local path = paths and paths[is_first and 1 or 2]
+    local key, reason, bytes = grouping.key_of(record, path)
     if not key then
       return tm.dead_letter(reason or path and ('it has no "%s"'):format(path)
         or "it has no key; set `by` to join by a field")
@@ -219,16 +286,20 @@ return {
     if not json then
       return tm.dead_letter("the value is not JSON or text, and has no registered schema")
     end
-    local has_partner = emit_pairs(record, key, timestamp, json)
-    local may_be_unmatched = unmatched and topic == first and not has_partner
-    remember(topic, key, timestamp, pack("<s4", json) .. pack_text(record.key)
-      .. (may_be_unmatched and pack_rest(record, json) or ""))
+    own_key, own_time, own_json = key, time, json
+    own_rest = is_first and bytes and pack_text(bytes) or ""
+    add_record(record, topic)
   end,
   on_due = function(name, packed)
-    -- An earlier processor or `from` may have left other entries.
-    local topic, id, key = name:match("^([^ #]+)#(%d+) (.*)$")
-    if not topic then return end
-    forget(topic .. " " .. key, math.tointeger(id))
-    if unmatched then emit_unmatched(packed) end
+    -- An earlier processor of this pipeline may have left other entries.
+    if type(packed) ~= "string" or packed:byte(1) ~= 1
+      or not name:find("^[%w._-]+,[%w._-]+ ") then return end
+    local _, due, leaving, _, latest, _, last_id, _, _, left, right = unpack(ENTRY, packed)
+    local lowest = { time = NONE, alone = NONE }
+    left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
+    if leaving < latest then
+      store(name, due + 1, lowest.time, latest, lowest.alone, last_id, #left, #right,
+        table.concat(left), table.concat(right))
+    end
   end,
 }

@@ -66,6 +66,14 @@ t.test("a record without a key is a dead letter", function()
   t.ok(reason:find("set `by`"))
 end)
 
+t.test("a busy key keeps each record, also beyond its own entry", function()
+  local p = join { unmatched = "alone" }
+  for i = 1, 500 do send(p, "a", 20000 + i, tostring(i)) end
+  t.eq(values(send(p, "b", 30499, "0")), { '{"a":499,"b":0}', '{"a":500,"b":0}' })
+  local alone = values(p:advance(60000))
+  t.eq({ #alone, alone[1], alone[498] }, { 498, "1", "498" })
+end)
+
 t.fails("the pairs of one record are limited", function()
   local p, large = join {}, '"' .. ("x"):rep(400000) .. '"'
   for _ = 1, 40 do send(p, "a", 1, large) end

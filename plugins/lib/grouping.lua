@@ -26,6 +26,7 @@ end
 ---@param path string?
 ---@return string? key # nil: the record has none
 ---@return string? reason # why the value cannot be read
+---@return string? bytes # of a key that was decoded
 function grouping.key_of(record, path)
   if path then
     local value, reason = record:json(path, EXACT)
@@ -33,7 +34,7 @@ function grouping.key_of(record, path)
   end
   local key = record.key
   if key and key:byte(1) == 0 and tm.schema.of(key, true) then
-    return as_text(record:key_json("", EXACT)) or key
+    return as_text(record:key_json("", EXACT)) or key, nil, key
   end
   return key
 end

@@ -130,10 +130,7 @@ static int tm_state_set(lua_State *lua)
     } else if (!store_get(state, entry.key, &old)) {
         return 0;
     }
-    /* The call of a small record may change the entry of a large one. */
-    if (entry.key.len + entry.value.len > bytes_max &&
-        !(store_get(state, entry.key, &old) &&
-          entry.value.len <= old.value.len)) {
+    if (entry.key.len + entry.value.len > bytes_max) {
         return luaL_error(lua,
                           "tm.state.set: key and value have more than %d "
                           "bytes; spread the data over several keys",

@@ -250,6 +250,18 @@ def test_a_busy_key_with_few_partners_does_not_stop_it(op):
     assert len(op.read("out")) == 3
 
 
+def test_within_can_be_lowered_while_records_wait(op):
+    config = pipeline("{ 'join', within = '%s', grace = '0s', "
+                      "unmatched = 'alone' }", targets="{ 'out', 'alone' }")
+    op.apply(config % "4s")
+    began = now_ms()
+    op.send("a", *({"key": "k", "value": str(ms), "timestamp": began + ms}
+                   for ms in (0, 1)))
+    op.status(records=2)
+    op.apply(config % "1s")
+    assert op.values("alone", 2) == ["0", "1"]
+
+
 def test_a_failure_names_the_source(op):
     op.apply(TOPICS.replace(
         "out = {}", "out = { config = { ['cleanup.policy'] = 'compact' } }"))
