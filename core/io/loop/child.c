@@ -89,9 +89,12 @@ static const char *const child_variables[] = {
 #endif
 };
 
-/* out: has room for each of child_variables and a NULL. */
-static void child_select_environment(char **out)
+/* out: has room for each of child_variables, its own one and a NULL. */
+static void child_select_environment(const char *own, char **out)
 {
+    if (own != NULL) {
+        *out++ = (char *)own;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(child_variables); i++) {
         const char *prefix = child_variables[i];
 
@@ -246,14 +249,14 @@ static int child_spawn(struct child *child, int input, int lifeline)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
-    char *environment[ARRAY_COUNT(child_variables) + 1];
+    char *environment[ARRAY_COUNT(child_variables) + 2];
     sigset_t signals;
     int error;
 
     if (child->time_fd < 0) {
         return -child->time_fd;
     }
-    child_select_environment(environment);
+    child_select_environment(child->options.variable, environment);
     must(posix_spawnattr_init(&attributes) == 0);
     sigemptyset(&signals);
     posix_spawnattr_setsigmask(&attributes, &signals);

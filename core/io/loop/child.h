@@ -20,6 +20,7 @@ struct loop;
 struct child_options {
     struct loop *loop;
     const char *const *argv; /* up to a NULL */
+    const char *variable;    /* "NAME=VALUE" for its environment; may be NULL */
     struct str input;
     void (*started)(void *arg);
     /* socket: the other end of a child_connect(); the callee closes it. */

@@ -101,6 +101,9 @@ void worker_process_start(struct worker_process *process, const char *name,
     process->child = child_start(&(struct child_options){
         .loop = controller_loop(process->workers->task.controller),
         .argv = process->argv,
+        /* Lua frees thousands of blocks at once, and malloc would cache only 7
+         * of each size. This makes a join a tenth faster. */
+        .variable = "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000",
         .input = input,
         .started = process_started,
         .connected = process_connected,

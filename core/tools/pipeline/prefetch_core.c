@@ -91,6 +91,10 @@ void prefetch_push(struct prefetch *queue, const struct prefetched *record,
     if (queue->first + queue->count == queue->capacity) {
         prefetch_resize(queue);
     }
+    if (queue->count > 0 &&
+        timestamp_ms < prefetch_times(queue)[queue->count - 1]) {
+        queue->unordered_count = queue->count;
+    }
     queue->records[queue->first + queue->count] = copy;
     queue->times[queue->first + queue->count] = timestamp_ms;
     queue->count++;
@@ -103,6 +107,7 @@ void prefetch_pop(struct prefetch *queue)
     struct prefetch_block *block = queue->oldest;
 
     queue->count--;
+    queue->unordered_count -= queue->unordered_count > 0;
     queue->bytes -= prefetch_size_of(&first->record) + PREFETCH_OVERHEAD_BYTES;
     if (--block->count == 0) {
         queue->oldest = block->next;

@@ -161,8 +161,14 @@ static void merge_place(struct merge *merge, struct worker_input *input)
     if (input->must_fetch) {
         clock->next_ms = clock->newest_ms;
     } else if (clock->has_next) {
-        clock_judge_next(clock, prefetch_times(&input->queue),
-                         input->queue.count, merge->wall_ms);
+        const struct prefetch *queue = &input->queue;
+
+        /* Rising timestamps have no stray one, which two are enough to show. */
+        clock_judge_next(clock, prefetch_times(queue),
+                         queue->unordered_count > 0
+                             ? queue->count
+                             : MIN(queue->count, (size_t)2),
+                         merge->wall_ms);
     } else {
         heap_remove(&merge->order, &input->place);
         merge->stall_ms = MIN(merge->stall_ms, clock_find_stall(clock, 1));

@@ -331,7 +331,7 @@ def test_a_backlog_waits_for_an_open_transaction(op):
     with txn.Producer(op.broker.bootstrap, "slow") as producer:
         producer.init().send("b", b"2", key=[b"k"], timestamp=DAY_AGO)
         op.apply(pipeline("{ 'join', within = '1s', grace = '0s' }"))
-        op.status(records=20, state_keys=21)
+        op.status(records=20, state_keys=1)
         producer.commit()
     assert op.values("out", 2) == ['{"a":1,"b":2}'] * 2
 

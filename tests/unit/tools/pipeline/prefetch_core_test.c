@@ -35,10 +35,28 @@ static void records_keep_their_order_and_their_null_parts(void **state)
     prefetch_fini(&queue);
 }
 
+static void it_knows_how_far_the_timestamps_are_out_of_order(void **state)
+{
+    const int64_t times[] = {1, 9, 2, 2, 3};
+    const size_t wanted[] = {2, 1, 0, 0, 0};
+    struct prefetch queue = {0};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
+        prefetch_push(&queue, &(struct prefetched){0}, times[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
+        assert_int_equal(queue.unordered_count, wanted[i]);
+        prefetch_pop(&queue);
+    }
+    prefetch_fini(&queue);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(records_keep_their_order_and_their_null_parts),
+        cmocka_unit_test(it_knows_how_far_the_timestamps_are_out_of_order),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
