@@ -50,6 +50,16 @@ def test_a_backlog_gives_the_results_of_sql(op, seed):
     streams.check(op, 20_000)
 
 
+def test_busy_keys_give_the_results_of_sql(op):
+    """Each key has more records than its entry holds, and quiet times."""
+    op.apply(declare(()))
+    Streams(2, keys=3, delay_ms=60_000).send(op, [
+        DAY_AGO + minute * 60_000 + ms for minute in range(0, 20, 4)
+        for ms in range(0, 60_000, 100)])
+    op.apply(declare(within=300, grace=60_000))
+    streams.check(op, 300)
+
+
 def test_a_live_run_and_its_backlog_give_the_results_of_sql(op):
     op.apply(declare(["live"], within=300, grace=3000))
     source, delayed = Streams(1, keys=300, delay_ms=500), False

@@ -77,6 +77,9 @@ def test_the_examples_of_the_page_are_good(tmp_path):
             f"groups.g{n} = {{ {example} }}\n" if example.startswith("assignor")
             else f'views.v{n} = {{ from = "t0", {example} }}\n'
             if '"sample"' in example
+            else f'topics.unpaid = {{}} pipelines.p{n} = {{ {example}, '
+            'from = { "t0", "t2" }, to = { "t1", "unpaid" } }\n'
+            if '"join"' in example
             else f'pipelines.p{n} = {{ from = "t0", to = "t1", {example} }}\n'
             if example.startswith("processor")
             else f"groups.g{n} = {{ queue = {{ {example} }} }}\n"
