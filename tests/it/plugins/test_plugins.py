@@ -214,12 +214,18 @@ def test_a_topic_that_is_deleted_takes_its_plugin_with_it(folder):
     folder.plugin("mine", goes_to(1))
     folder.config("topics = { a = { partitions = 3, partitioner = 'mine' } }")
     folder.start()
-    with Connection(folder.broker.bootstrap) as raw:
-        delete(raw, "a")
-        create(raw, "a", 3)
-    assert folder.home("a") == 0
-    folder.hang_up("1 partitioner changed")
+
+    def home_in_a_new_topic():
+        with Connection(folder.broker.bootstrap) as raw:
+            delete(raw, "a")
+            create(raw, "a", 3)
+        return folder.home("a")
+
+    assert home_in_a_new_topic() == 1  # the config still declares it
+    folder.config("")
+    folder.broker.restart()
     assert folder.home("a") == 1
+    assert home_in_a_new_topic() == 0
 
 
 def test_a_stop_while_the_settings_are_read_is_a_clean_one(folder):

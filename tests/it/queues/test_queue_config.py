@@ -160,7 +160,7 @@ def test_each_mistake_is_named(tmp_path):
     mistakes = {
         "true": "expected a table such as { lock",
         "{ bakoff = {} }": 'did you mean "backoff"',
-        "{ start = 'first' }": '"latest", "earliest" or a duration',
+        "{ start = 'soon' }": '"latest", "earliest" or a duration',
         "{ lock = 30 }": 'such as "30s", from 1s to 12h',
         "{ deliveries = 0 }": "deliveries: expected an integer",
         "{ backoff = { '1s', 5 } }": "backoff: expected a duration",
