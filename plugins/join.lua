@@ -63,7 +63,7 @@ end
 local function emit_unmatched(json, packed)
   local key, rest = unpack_text(packed, 1)
   local timestamp, form, after = unpack("<jc1", packed, rest)
-  local value, headers = json, {}
+  local value, headers = json, {} ---@type string|lightuserdata, table
   if form == "v" then value, after = unpack_text(packed, after) end
   while after <= #packed do
     local header = {}
