@@ -41,7 +41,10 @@ static void check_pipeline(struct str definition, struct arena *arena)
         !pipeline_check(&(struct pipeline_graph){0}, &pipeline, &why)) {
         must(pipeline.targets_count <= PIPELINE_TARGETS_MAX);
         must(pipeline.lookups_count <= PIPELINE_LOOKUPS_MAX);
-        must(!pipeline_writes(&pipeline, pipeline.from));
+        must(pipeline.sources_count <= PIPELINE_SOURCES_MAX);
+        for (int32_t i = 0; i < pipeline.sources_count; i++) {
+            must(!pipeline_writes(&pipeline, pipeline.sources[i]));
+        }
     }
 }
 
