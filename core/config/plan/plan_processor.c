@@ -38,7 +38,7 @@ struct probe_order {
     int64_t last_ms;
     int64_t newest_ms; /* of two records in a row, so not a stray timestamp */
     int32_t late;
-    int64_t behind_ms; /* the most of a late record */
+    int64_t behind_ms; /* the largest gap between a late record and newest_ms */
 };
 
 struct probe {
@@ -414,7 +414,7 @@ static const char *probe_find_remedy(const struct probe *probe,
                : NULL;
 }
 
-/* For a script that groups by time. Its dead letters are missing in results. */
+/* Warns of records that a join or a window would leave out of its results. */
 static void probe_warn_of_lacking(const struct probe *probe,
                                   struct plan_item *item)
 {

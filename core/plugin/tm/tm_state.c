@@ -83,7 +83,8 @@ static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
     }
 }
 
-/* The answer counts the record in `pipelines.late`. */
+/* Returns whether the time is late. If so, `pipelines.late` counts the record.
+ */
 static bool tm_state_note_late(struct tm_call *call, int64_t due_ms)
 {
     int64_t time_ms = store_time_ms(call->options.state);

@@ -15,7 +15,7 @@
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
 enum {
-    CLOCK_LOOKAHEAD = 1000,   /* the most records that judge a timestamp */
+    CLOCK_LOOKAHEAD = 1000,   /* records that can show a stray timestamp */
     CLOCK_PATIENCE_MS = 3000, /* with a partition that does not move */
 };
 

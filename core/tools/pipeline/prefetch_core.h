@@ -15,8 +15,8 @@ struct prefetched {
 struct prefetch {
     size_t count;
     size_t bytes; /* of its memory */
-    size_t
-        unordered_count; /* the timestamps behind so many records do not fall */
+    /* The timestamps are in order, except for so many at the front. */
+    size_t unordered_count;
     /* Private. The records are those from `first` on. */
     struct prefetch_block *oldest; /* their memory, as a list */
     struct prefetch_block *newest;

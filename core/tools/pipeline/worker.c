@@ -12,7 +12,7 @@ enum {
     WORKER_COMMIT_MS_MAX = 100, /* from a call to its commit */
     WORKER_COMMIT_BYTES = 8 << 20,
     /* A timer can set another timer that is due at once. This limits such calls
-     * between two fetches, so that the sources are still read. */
+     * in one run of the timers, so that the sources are still read. */
     WORKER_CHAINED_TIMERS = 10000,
     /* Timers run after so many records, or this share of `memory`. */
     WORKER_ROUND_RECORDS = 1000,

@@ -19,7 +19,7 @@ enum {
     MERGE_SHARE_BYTES_MAX = 1 << 20,
     MERGE_BATCHES_BYTES = 48 << 20, /* beyond it, batches are taken in parts */
     MERGE_BYTES_MAX = 64 << 20,     /* beyond it, no partition is awaited */
-    MERGE_BACKLOG_RECORDS = 1000, /* fewer old records do not wait for others */
+    MERGE_BACKLOG_RECORDS = 1000,   /* a shorter queue is not a backlog */
 };
 
 /* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
@@ -163,7 +163,7 @@ static void merge_place(struct merge *merge, struct worker_input *input)
     } else if (clock->has_next) {
         const struct prefetch *queue = &input->queue;
 
-        /* Rising timestamps have no stray one, which two are enough to show. */
+        /* Ordered timestamps have no stray one, so a look at two is enough. */
         clock_judge_next(clock, prefetch_times(queue),
                          queue->unordered_count > 0
                              ? queue->count

@@ -30,8 +30,7 @@ struct worker_input {
     struct clock_partition *clock;
     struct heap_node place; /* in the merge */
     bool must_fetch;        /* before the merge can go on */
-    /* Since when fetches have not moved it from this position; 0: none is due.
-     */
+    /* The merge has awaited a fetch at this position since then; 0: no. */
     int64_t awaited_ms;
     int64_t awaited_position;
     int64_t delivered_ms; /* of the writers, as known before its last fetch */
