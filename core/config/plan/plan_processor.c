@@ -5,10 +5,12 @@
  * warning. */
 #include "config/plan/plan_look_private.h"
 
+#include "base/array.h"
 #include "config/plan/plan_formats.h"
 #include "config/plan/plan_leaks.h"
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
+#include "plugin/host/stray_core.h"
 #include "plugin/host/withheld_core.h"
 #include "plugin/lua/watchdog.h"
 #include "plugin/tm/lookup_table.h"
@@ -35,10 +37,13 @@ struct probe_faults {
 /* Finds the records that a backlog's clock would have passed. */
 struct probe_order {
     int32_t partition;
-    int64_t last_ms;
-    int64_t newest_ms; /* of two records in a row, so not a stray timestamp */
+    int64_t *times; /* of its records so far */
+    int64_t *dues;  /* the times that they have asked about; 0: none */
+    size_t times_count;
+    size_t dues_count;
+    struct arena arena; /* of these */
     int32_t late;
-    int64_t behind_ms; /* the largest gap between a late record and newest_ms */
+    int64_t behind_ms; /* the largest gap between a late record and the clock */
 };
 
 struct probe {
@@ -208,22 +213,38 @@ static bool probe_count(struct probe *probe,
            (result->timeouts == 0 || result->outcome != PROCESSOR_FAILED);
 }
 
-static void probe_check_order(struct probe_order *order,
-                              const struct processor_input *input,
-                              int64_t due_ms)
+/* Judges the records of one partition, and forgets them. */
+static void probe_check_order(struct probe_order *order)
+{
+    size_t count = order->times_count;
+    int64_t newest_ms = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (order->dues[i] > 0 && order->dues[i] <= newest_ms) {
+            order->late++;
+            order->behind_ms =
+                MAX(order->behind_ms, newest_ms - order->times[i]);
+        }
+        if (stray_is_new_time(newest_ms, order->times + i, count - i)) {
+            newest_ms = order->times[i];
+        }
+    }
+    arena_reset(&order->arena);
+    *order = (struct probe_order){.late = order->late,
+                                  .behind_ms = order->behind_ms};
+}
+
+static void probe_note_order(struct probe_order *order,
+                             const struct processor_input *input,
+                             int64_t due_ms)
 {
     if (input->partition != order->partition) {
+        probe_check_order(order);
         order->partition = input->partition;
-        order->last_ms = order->newest_ms = 0;
     }
-    if (due_ms > 0 && due_ms <= order->newest_ms) {
-        order->late++;
-        order->behind_ms =
-            MAX(order->behind_ms, order->newest_ms - input->timestamp_ms);
-    }
-    order->newest_ms =
-        MAX(order->newest_ms, MIN(order->last_ms, input->timestamp_ms));
-    order->last_ms = input->timestamp_ms;
+    *ARRAY_PUSH_LEAN(&order->arena, order->times, order->times_count) =
+        input->timestamp_ms;
+    *ARRAY_PUSH_LEAN(&order->arena, order->dues, order->dues_count) = due_ms;
 }
 
 static bool probe_take_record(struct look_feed *feed,
@@ -239,7 +260,7 @@ static bool probe_take_record(struct look_feed *feed,
     }
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
-    probe_check_order(&probe->order, input, result.notes.asked_due_ms);
+    probe_note_order(&probe->order, input, result.notes.asked_due_ms);
     for (int32_t i = 0; i < result.emits_count; i++) {
         probe->out->keeps_times[result.emits[i].target] |=
             result.emits[i].record.timestamp <= input->timestamp_ms;
@@ -509,12 +530,12 @@ static void probe_feed_sources(struct probe *probe,
         if (inputs->sources[i] == NULL) {
             continue;
         }
-        probe->order.partition = -1;
         sample->context.topic = name;
         sample->context.decoder =
             plan_look_decoder(feed->look, inputs->sources[i]->topic->name);
         leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, inputs->sources[i], name);
+        probe_check_order(&probe->order);
         probe->lacks_records |= feed->lacks_older || feed->has_gaps;
         if (feed->why.text[0] != '\0') {
             sample->why = feed->why;

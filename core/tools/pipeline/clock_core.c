@@ -1,74 +1,63 @@
 /* clock_core.c - see clock_core.h. */
 #include "tools/pipeline/clock_core.h"
 
-enum {
-    CLOCK_OLD_MS = 60000,
-    CLOCK_QUIET_MS = 2000,
-    CLOCK_STEP_RECORDS = 100,
-    CLOCK_JUMP_MS = 1000,
-    CLOCK_NO_TIMESTAMP = -1
-};
+#include "plugin/host/stray_core.h"
+
+enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000, CLOCK_NO_TIMESTAMP = -1 };
 
 bool clock_is_old(int64_t time_ms, int64_t wall_ms)
 {
     return time_ms < wall_ms - CLOCK_OLD_MS;
 }
 
-/* A stray timestamp is ahead of over a quarter of the next 100 records, or of
- * the next 200, and so on. Their minimum would not do: one device with a slow
- * clock could hold it for ever. */
-static bool clock_is_stray(const int64_t *times, size_t followers)
+static bool clock_finds_timestamp(const int64_t *times, size_t count)
 {
-    size_t older = 0;
-
-    for (size_t i = 1; i <= followers;) {
-        size_t end = MIN(i + CLOCK_STEP_RECORDS - 1, followers);
-
-        for (; i <= end; i++) {
-            /* As unsigned, a missing timestamp is not older. */
-            older += (uint64_t)times[i] < (uint64_t)times[0];
-        }
-        if (older > end / 4) {
+    for (size_t i = 0; i < MIN(count, (size_t)STRAY_LOOKAHEAD); i++) {
+        if (times[i] >= 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Whether the partition has reached the first of these timestamps. */
-static bool clock_trusts(const struct clock_partition *part,
-                         const int64_t *times, size_t count)
-{
-    size_t followers;
-
-    if (times[0] < 0 || times[0] <= part->newest_ms) {
-        return false;
-    }
-    /* Only a jump is worth the look at many records. */
-    followers = part->newest_ms < times[0] - CLOCK_JUMP_MS ? CLOCK_LOOKAHEAD
-                                                           : CLOCK_STEP_RECORDS;
-    return !clock_is_stray(times, MIN(followers, count - 1));
-}
-
 /* A record that arrives within `grace` of its timestamp is at most that much
  * older than any record before it. So each timestamp that is not a stray one is
  * a safe time. A stray record is taken at once. */
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
-                      size_t count, int64_t wall_ms)
+                      size_t count, bool is_ordered, int64_t wall_ms)
 {
     /* No record follows that could show a stray timestamp in an import. */
     bool is_unproven = count == 1 && wall_ms < part->quiet_at_ms &&
                        !clock_is_old(times[0], wall_ms);
 
-    if (times[0] < 0) {
-        part->newest_ms = MAX(part->newest_ms, CLOCK_NO_TIMESTAMP);
+    if (part->newest_ms == CLOCK_HELD && !clock_finds_timestamp(times, count)) {
+        part->newest_ms = CLOCK_NO_TIMESTAMP;
     }
-    part->next_ms = clock_trusts(part, times, count)
-                        ? MAX(MIN(times[0], wall_ms), part->newest_ms)
-                        : part->newest_ms;
+    part->next_ms =
+        stray_is_new_time(part->newest_ms, times, is_ordered ? 1 : count)
+            ? MAX(MIN(times[0], wall_ms), part->newest_ms)
+            : part->newest_ms;
     if (!is_unproven) {
         part->newest_ms = part->next_ms;
     }
+}
+
+void clock_hold(struct clock_partition *part,
+                const struct clock_writers *writers, int64_t sent_ms)
+{
+    part->is_at_end &= sent_ms >= writers->reconnected_ms;
+    if (!writers->has_pipelines) {
+        return;
+    }
+    /* An earlier fetch may lack the output that was confirmed. */
+    if (sent_ms >= writers->latest.confirmed_ms) {
+        part->delivered_ms = writers->latest.delivered_ms;
+    } else if (sent_ms >= writers->before.confirmed_ms) {
+        part->delivered_ms = writers->before.delivered_ms;
+    }
+    part->is_at_end &= part->delivered_ms != 0;
+    part->asked_ms =
+        MIN(part->asked_ms, MAX(part->delivered_ms, part->newest_ms));
 }
 
 static bool clock_is_quiet(const struct clock_partition *part)
@@ -144,19 +133,6 @@ int64_t clock_find_stall(const struct clock_partition *partitions,
         }
     }
     return time_ms;
-}
-
-bool clock_is_patient(struct clock_patience *patience, int64_t stall_ms,
-                      int64_t next_ms, int64_t wall_ms)
-{
-    if (patience->since_ms == 0 || stall_ms >= patience->awaited_ms ||
-        wall_ms < patience->since_ms) {
-        *patience = next_ms > stall_ms
-                        ? (struct clock_patience){next_ms, wall_ms}
-                        : (struct clock_patience){0};
-    }
-    return patience->since_ms == 0 ||
-           wall_ms - patience->since_ms < CLOCK_PATIENCE_MS;
 }
 
 /* An entry that is long overdue shows that the clock is held, for example by an

@@ -14,11 +14,6 @@
 
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
-enum {
-    CLOCK_LOOKAHEAD = 1000,   /* records that can show a stray timestamp */
-    CLOCK_PATIENCE_MS = 3000, /* with a partition that does not move */
-};
-
 struct clock_partition {
     int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */
     bool has_next;     /* a fetched record waits */
@@ -33,12 +28,32 @@ struct clock_partition {
     /* When old records begin to arrive, not all partitions get some at once.
      * So until this time, each counts as having got them. */
     int64_t grouped_until_ms;
+    int64_t delivered_ms; /* of the writers, as known before its last fetch */
+};
+
+/* The earlier pipelines have processed all input before a wall time. */
+struct clock_progress {
+    int64_t delivered_ms; /* that time; 0: none is known */
+    int64_t confirmed_ms; /* since when it is known; monotonic */
+};
+
+/* How far the writers of the sources have delivered their records. */
+struct clock_writers {
+    bool has_pipelines;
+    /* The last two, because one may come during each long fetch. */
+    struct clock_progress latest;
+    struct clock_progress before;
+    int64_t reconnected_ms; /* producers may be away until then; monotonic */
 };
 
 /* Judges the timestamp of the partition's next record by those that follow it.
  * times: `count` of them, from the next record on; -1 stands for none. */
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
-                      size_t count, int64_t wall_ms);
+                      size_t count, bool is_ordered, int64_t wall_ms);
+/* After a fetch: keeps the partition from passing its writers.
+ * sent_ms: the monotonic time before that fetch. */
+void clock_hold(struct clock_partition *part,
+                const struct clock_writers *writers, int64_t sent_ms);
 
 /* Returns the time. */
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
@@ -49,17 +64,6 @@ int64_t clock_find_stall(const struct clock_partition *partitions,
                          int32_t count);
 /* Whether a record with this timestamp belongs to a backlog. */
 bool clock_is_old(int64_t time_ms, int64_t wall_ms);
-
-/* A wait of the merge for a stalled partition. Zero: it does not wait. */
-struct clock_patience {
-    int64_t awaited_ms; /* the time that the partition must reach */
-    int64_t since_ms;
-};
-
-/* Whether the merge still waits. A long transaction, or a trickle of old
- * records, must not block the other partitions. next_ms: of the next record. */
-bool clock_is_patient(struct clock_patience *patience, int64_t stall_ms,
-                      int64_t next_ms, int64_t wall_ms);
 
 enum { CLOCK_WAIT_MS_MIN = 10, CLOCK_WAIT_MS_MAX = 500 };
 

@@ -10,6 +10,8 @@
 enum {
     WORKER_COMMIT_MS_MIN = 50,  /* from one commit to the next */
     WORKER_COMMIT_MS_MAX = 100, /* from a call to its commit */
+    /* Both, in a backlog. Each commit waits for several syncs. */
+    WORKER_COMMIT_MS_BEHIND = 500,
     WORKER_COMMIT_BYTES = 8 << 20,
     /* A timer can set another timer that is due at once. This limits such calls
      * in one run of the timers, so that the sources are still read. */
@@ -47,12 +49,15 @@ static enum err worker_limit_transaction(struct worker *worker)
     int64_t now_ms = client_now_ms();
     size_t bytes =
         worker->output_bytes + store_changed_bytes(worker->state.store);
+    int64_t age_ms;
 
     if (worker->begun_ms == 0) {
         worker->begun_ms = now_ms;
     }
-    return now_ms - worker->begun_ms >= WORKER_COMMIT_MS_MAX ||
-                   bytes >= WORKER_COMMIT_BYTES
+    age_ms = now_ms - worker->begun_ms;
+    return bytes >= WORKER_COMMIT_BYTES || age_ms >= WORKER_COMMIT_MS_BEHIND ||
+                   (age_ms >= WORKER_COMMIT_MS_MAX &&
+                    !merger_is_behind(&worker->merger))
                ? worker_commit(worker)
                : ERR_NONE;
 }
@@ -71,7 +76,7 @@ static enum err worker_pass(struct worker *worker)
 
 /* The record at which the last worker has failed gets a transaction of its own.
  * If a target rejects its output again, all records before it are committed. */
-static enum err worker_handle(struct worker *worker, struct worker_input *input)
+static enum err worker_handle(struct worker *worker, struct merger_input *input)
 {
     bool is_suspect =
         worker_has_suspect(worker, input) &&
@@ -84,7 +89,7 @@ static enum err worker_handle(struct worker *worker, struct worker_input *input)
     if (err) {
         return err;
     }
-    worker_merge_pass(worker, input);
+    merger_pass(&worker->merger, input);
     worker->report.counters[WORKER_RECORDS]++;
     return is_suspect ? worker_pass(worker) : worker_limit_transaction(worker);
 }
@@ -95,13 +100,13 @@ static enum err worker_run_records(struct worker *worker)
     size_t state_bytes_max =
         store_bytes(worker->state.store) +
         worker_state_room_bytes(worker) / WORKER_ROUND_SHARE;
-    struct worker_input *input;
+    struct merger_input *input;
     enum err err = ERR_NONE;
 
     for (int left = WORKER_ROUND_RECORDS;
          !err && left > 0 && !worker_is_stopping &&
          store_bytes(worker->state.store) <= state_bytes_max &&
-         (input = worker_merge_next(worker)) != NULL;
+         (input = merger_next(&worker->merger)) != NULL;
          left--) {
         err = worker_handle(worker, input);
     }
@@ -111,15 +116,17 @@ static enum err worker_run_records(struct worker *worker)
 /* The time until the next commit is allowed. */
 static int worker_pause_ms(const struct worker *worker)
 {
-    return (int)MAX(
-        worker->committed_ms + WORKER_COMMIT_MS_MIN - client_now_ms(), 0);
+    int pause_ms = merger_is_behind(&worker->merger) ? WORKER_COMMIT_MS_BEHIND
+                                                     : WORKER_COMMIT_MS_MIN;
+
+    return (int)MAX(worker->committed_ms + pause_ms - client_now_ms(), 0);
 }
 
 static enum err worker_fetch(struct worker *worker)
 {
     int wait_ms = worker_merge_prepare_fetch(worker);
     int return_ms = worker_has_changes(worker) ? worker_pause_ms(worker)
-                    : worker->merge.bytes > 0  ? CLOCK_WAIT_MS_MIN
+                    : worker->merger.bytes > 0 ? CLOCK_WAIT_MS_MIN
                                                : 2 * CLOCK_WAIT_MS_MAX;
     struct why why = {""};
     enum err err = receiver_follow(worker->receivers, worker->sources_count,
@@ -128,8 +135,8 @@ static enum err worker_fetch(struct worker *worker)
     if (err) {
         return why_set(&worker->why, err, "%s", why.text);
     }
-    for (int32_t i = 0; i < worker->merge.count; i++) {
-        worker_source_note_losses(worker, &worker->merge.inputs[i]);
+    for (int32_t i = 0; i < worker->merger.count; i++) {
+        worker_source_note_losses(worker, &worker->merger.inputs[i]);
     }
     worker_merge_note_fetch(worker);
     return worker_update_lookups(worker);
@@ -154,8 +161,8 @@ static enum err worker_run_timers(struct worker *worker)
  * record at which the last worker failed. */
 static bool worker_is_past_suspect(const struct worker *worker)
 {
-    for (int32_t i = 0; i < worker->merge.count; i++) {
-        const struct worker_input *input = &worker->merge.inputs[i];
+    for (int32_t i = 0; i < worker->merger.count; i++) {
+        const struct merger_input *input = &worker->merger.inputs[i];
 
         if (input->fetched->asked_ms == 0 ||
             (worker_has_suspect(worker, input) &&
@@ -176,7 +183,7 @@ static enum err worker_turn(struct worker *worker)
     while (!err && !worker_is_stopping) {
         err = worker_run_timers(worker);
         worker_merge_begin_round(worker);
-        if (err || worker_merge_next(worker) == NULL) {
+        if (err || merger_next(&worker->merger) == NULL) {
             break;
         }
         err = worker_run_records(worker);

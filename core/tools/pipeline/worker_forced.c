@@ -159,9 +159,9 @@ enum err worker_check_forced(struct worker *worker)
     struct str text = STR_LIT("");
     enum err err = ERR_NONE;
 
-    for (int32_t i = 0; i < worker->merge.count; i++) {
+    for (int32_t i = 0; i < worker->merger.count; i++) {
         continues |=
-            worker_committed_of(worker, &worker->merge.inputs[i])->offset >= 0;
+            worker_committed_of(worker, &worker->merger.inputs[i])->offset >= 0;
     }
     if (history->stored != NULL ||
         !continues) { /* it has run here, or starts anew */

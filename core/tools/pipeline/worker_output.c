@@ -16,12 +16,12 @@ enum { WORKER_RECORD_BYTES = 40 };
 static int64_t worker_line_of(const struct worker *worker,
                               struct worker_place cause)
 {
-    const struct merge *merge = &worker->merge;
+    const struct merger *merger = &worker->merger;
 
     return cause.offset < 0
                ? -1
-               : cause.offset * merge->count +
-                     (worker->sources[cause.source].inputs - merge->inputs) +
+               : cause.offset * merger->count +
+                     (worker->sources[cause.source].inputs - merger->inputs) +
                      cause.partition;
 }
 
@@ -30,14 +30,14 @@ static void worker_output_refused(void *arg, int64_t line, struct str reason)
 {
     const struct worker_output *output = arg;
     struct worker *worker = output->worker;
-    int32_t count = worker->merge.count;
+    int32_t count = worker->merger.count;
 
     sender_set_discarding(output->sender, true);
     if (worker->err) {
         return;
     }
     if (line >= 0) {
-        const struct worker_input *input = &worker->merge.inputs[line % count];
+        const struct merger_input *input = &worker->merger.inputs[line % count];
 
         worker->failed_at = (struct worker_place){
             input->source, input->fetched->index, line / count};
@@ -122,7 +122,7 @@ enum err worker_output_flush(struct worker_output *output)
 
 /* After a cut, the same offset can come again in another epoch. */
 static bool worker_has_moved(const struct worker *worker,
-                             const struct worker_input *input)
+                             const struct merger_input *input)
 {
     struct checkpoint_mark position = worker_position_of(input);
     const struct checkpoint_mark *committed =
@@ -134,8 +134,8 @@ static bool worker_has_moved(const struct worker *worker,
 
 bool worker_has_changes(const struct worker *worker)
 {
-    for (int32_t i = 0; i < worker->merge.count; i++) {
-        if (worker_has_moved(worker, &worker->merge.inputs[i])) {
+    for (int32_t i = 0; i < worker->merger.count; i++) {
+        if (worker_has_moved(worker, &worker->merger.inputs[i])) {
             return true;
         }
     }
@@ -209,13 +209,13 @@ static void worker_mark_gap(struct receiver_partition *part,
 static enum err worker_end_transaction(struct worker *worker,
                                        struct arena *arena)
 {
-    const struct merge *merge = &worker->merge;
+    const struct merger *merger = &worker->merger;
     struct member_offset *offsets =
-        arena_array(arena, (size_t)merge->count, sizeof(*offsets));
+        arena_array(arena, (size_t)merger->count, sizeof(*offsets));
     int32_t count = 0;
 
-    for (int32_t i = 0; i < merge->count; i++) {
-        const struct worker_input *input = &merge->inputs[i];
+    for (int32_t i = 0; i < merger->count; i++) {
+        const struct merger_input *input = &merger->inputs[i];
         struct checkpoint_mark position = worker_position_of(input);
         struct member_offset offset = {.topic =
                                            worker->source_names[input->source],

@@ -5,7 +5,6 @@
 #ifndef PIPELINE_WORKER_PRIVATE_H
 #define PIPELINE_WORKER_PRIVATE_H
 
-#include "base/heap.h"
 #include "base/jsontree.h"
 #include "base/trace.h"
 #include "cluster/replica/wall_core.h"
@@ -15,75 +14,32 @@
 #include "tools/client/receiver.h"
 #include "tools/client/sender.h"
 #include "tools/client/transactor.h"
-#include "tools/pipeline/clock_core.h"
 #include "tools/pipeline/history_core.h"
-#include "tools/pipeline/prefetch_core.h"
+#include "tools/pipeline/merger_core.h"
 #include "tools/client/schema_lookup.h"
 
 #include <signal.h>
-
-/* A partition of a source. */
-struct worker_input {
-    int32_t source;
-    struct receiver_partition *fetched; /* its position is behind the queue */
-    struct prefetch queue;
-    struct clock_partition *clock;
-    struct heap_node place; /* in the merge */
-    bool must_fetch;        /* before the merge can go on */
-    /* The merge has awaited a fetch at this position since then; 0: no. */
-    int64_t awaited_ms;
-    int64_t awaited_position;
-    int64_t delivered_ms; /* of the writers, as known before its last fetch */
-};
 
 /* A topic or view of `from`. */
 struct worker_source {
     struct worker *worker;
     struct receiver *receiver;
     struct schema_lookup schemas;
-    struct worker_input *inputs;      /* by partition */
+    struct merger_input *inputs;      /* by partition */
     struct history_offset *committed; /* by partition */
     struct checkpoint_topic positions;
     int32_t *cut_epochs; /* see mirror_facts_core.h */
     int32_t cut_epochs_count;
 };
 
-/* The partitions of all sources, in their order. See worker_merge.c. */
-struct merge {
-    struct worker_input *inputs;
-    struct clock_partition *clocks;
-    int32_t count;
-    struct heap order; /* of the inputs that have records, or must fetch */
-    size_t bytes;      /* of all queues */
-    size_t share_bytes;
-    int64_t stall_ms; /* see clock_find_stall() */
-    struct clock_patience patience;
-    bool is_patient;
-    bool is_tight; /* timers must free room before a backlog adds state */
-    struct wall_core wall;
-    int64_t wall_ms;    /* as last read */
-    int64_t fetched_ms; /* client_now_ms() after the last fetch */
-};
-
-/* The earlier pipelines have processed all input before a wall time. */
-struct writers_progress {
-    int64_t delivered_ms; /* that time; 0: none is known */
-    int64_t confirmed_ms; /* since when it is known, by client_now_ms() */
-};
-
 /* The writers of the sources. See worker_writers.c. */
 struct writers {
     struct writers_source *sources; /* of the earlier pipelines */
     int32_t count;
-    int32_t read_count; /* those that were read to their ends of asked_ms */
-    struct arena arena; /* of these ends */
-    int64_t asked_ms;   /* the wall time before that; 0: there are none */
-    /* The last two, because one may come during each long fetch. */
-    struct writers_progress latest;
-    struct writers_progress before;
-    /* Times of client_now_ms(). */
-    int64_t next_poll_ms;
-    int64_t reconnected_ms; /* producers may be away until then */
+    int32_t read_count;   /* those that were read to their ends of asked_ms */
+    struct arena arena;   /* of these ends */
+    int64_t asked_ms;     /* the wall time before that; 0: there are none */
+    int64_t next_poll_ms; /* by client_now_ms() */
 };
 
 /* A topic that the worker writes. */
@@ -136,7 +92,8 @@ struct worker {
     struct receiver receivers[PIPELINE_SOURCES_MAX];
     struct worker_source sources[PIPELINE_SOURCES_MAX];
     int32_t sources_count;
-    struct merge merge;
+    struct merger merger;
+    struct wall_core wall;
     struct writers writers;
 
     struct plugin_program *program; /* NULL: records are copied */
@@ -178,7 +135,7 @@ struct worker {
 /* The group's offset in the partition. */
 static inline struct checkpoint_mark *
 worker_committed_of(const struct worker *worker,
-                    const struct worker_input *input)
+                    const struct merger_input *input)
 {
     return &worker->sources[input->source]
                 .committed[input->fetched->index]
@@ -187,7 +144,7 @@ worker_committed_of(const struct worker *worker,
 
 /* Whether the last worker has failed at a record of this partition. */
 static inline bool worker_has_suspect(const struct worker *worker,
-                                      const struct worker_input *input)
+                                      const struct merger_input *input)
 {
     return input->source == worker->suspect.source &&
            input->fetched->index == worker->suspect.partition;
@@ -206,7 +163,7 @@ MUST_USE enum err worker_script_open(struct worker *worker);
 /* Each calls the script and queues its output. If the call stops the pipeline,
  * it first commits all earlier calls. */
 MUST_USE enum err worker_script_record(struct worker *worker,
-                                       const struct worker_input *from);
+                                       const struct merger_input *from);
 MUST_USE enum err worker_script_due(struct worker *worker);
 
 /* worker_source.c: prepares a receiver for all partitions, from offset 0. */
@@ -219,7 +176,7 @@ MUST_USE enum err worker_source_seek(struct worker *worker);
 /* After a fetch: logs that the partition was cut, or that records were deleted
  * before they were read. */
 void worker_source_note_losses(struct worker *worker,
-                               const struct worker_input *input);
+                               const struct merger_input *input);
 /* Tells the group and the broker that it is alive. Long loops call it often. */
 MUST_USE enum err worker_heartbeat(struct worker *worker);
 
@@ -247,23 +204,15 @@ MUST_USE enum err worker_find_epoch_ends(struct worker *worker, struct str name,
 
 /* worker_merge.c: lists the partitions of the opened receivers. */
 void worker_merge_open(struct worker *worker);
-void worker_merge_close(struct worker *worker);
 /* Chooses the partitions of the next fetch, and returns how long it may wait.
  */
 int worker_merge_prepare_fetch(struct worker *worker);
 void worker_merge_note_fetch(struct worker *worker);
 /* Returns the time up to which entries are due. */
 int64_t worker_merge_advance(struct worker *worker);
-/* After the timers: decides how far backlogs may be read until they run again.
- */
 void worker_merge_begin_round(struct worker *worker);
-/* The partition whose first record comes next. NULL: a fetch must come first.
- */
-struct worker_input *worker_merge_next(const struct worker *worker);
-/* Moves behind that record. */
-void worker_merge_pass(struct worker *worker, struct worker_input *input);
 /* The next record to handle. A commit covers all records before it. */
-struct checkpoint_mark worker_position_of(const struct worker_input *input);
+struct checkpoint_mark worker_position_of(const struct merger_input *input);
 /* STORE_NEVER if no entry has a time. */
 int64_t worker_next_due_ms(const struct worker *worker);
 
@@ -272,9 +221,6 @@ void worker_writers_open(struct worker *worker);
 void worker_writers_close(struct worker *worker);
 /* Before a fetch: asks how far the earlier pipelines are, if that is due. */
 void worker_writers_poll(struct worker *worker);
-/* After a fetch: keeps the partition's clock from passing its writers. */
-void worker_writers_hold(const struct worker *worker,
-                         struct worker_input *input);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */
 MUST_USE enum err worker_restore_state(struct worker *worker);

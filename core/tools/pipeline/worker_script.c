@@ -299,7 +299,7 @@ static enum err worker_copy(struct worker *worker,
 }
 
 enum err worker_script_record(struct worker *worker,
-                              const struct worker_input *from)
+                              const struct merger_input *from)
 {
     const struct prefetched *next = prefetch_first(&from->queue);
     struct processor_input input = {.record = &next->record,

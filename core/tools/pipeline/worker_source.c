@@ -158,7 +158,7 @@ static void worker_note_missed(struct receiver_partition *part,
 }
 
 void worker_source_note_losses(struct worker *worker,
-                               const struct worker_input *input)
+                               const struct merger_input *input)
 {
     struct receiver_partition *part = input->fetched;
     struct str topic = worker->source_names[input->source];

@@ -187,7 +187,7 @@ void worker_close(struct worker *worker)
     }
     store_free(worker->state.store);
     mem_free(worker->state.checkpoint);
-    worker_merge_close(worker);
+    merger_fini(&worker->merger);
     worker_writers_close(worker);
     for (int32_t i = 0; i < worker->sources_count; i++) {
         schema_lookup_fini(&worker->sources[i].schemas);

@@ -36,8 +36,9 @@ void worker_writers_open(struct worker *worker)
         writers->sources[writers->count++] = (struct writers_source){
             .name = name, .member = member_open(worker->client, group, name)};
     }
+    worker->merger.writers.has_pipelines = writers->count > 0;
     if (worker_next_due_ms(worker) != STORE_NEVER) {
-        writers->reconnected_ms =
+        worker->merger.writers.reconnected_ms =
             client_now_ms() + jsontree_number(worker->input, "reconnect_ms");
     }
 }
@@ -97,7 +98,7 @@ static bool writers_has_read(const struct writers_source *source)
 static void writers_ask(struct worker *worker)
 {
     struct writers *writers = &worker->writers;
-    int64_t wall_ms = worker->merge.wall_ms;
+    int64_t wall_ms = worker->merger.wall_ms;
     enum err err = ERR_NONE;
 
     arena_reset(&writers->arena);
@@ -124,31 +125,12 @@ void worker_writers_poll(struct worker *worker)
         writers->read_count++;
     }
     if (writers->read_count == writers->count) {
-        writers->before = writers->latest;
-        writers->latest =
-            (struct writers_progress){writers->asked_ms, client_now_ms()};
+        struct clock_writers *known = &worker->merger.writers;
+
+        known->before = known->latest;
+        known->latest =
+            (struct clock_progress){writers->asked_ms, client_now_ms()};
         writers->asked_ms = 0;
     }
     writers->next_poll_ms = client_now_ms() + WRITERS_POLL_MS;
-}
-
-void worker_writers_hold(const struct worker *worker,
-                         struct worker_input *input)
-{
-    const struct writers *writers = &worker->writers;
-    struct clock_partition *clock = input->clock;
-
-    clock->is_at_end &= input->fetched->asked_ms >= writers->reconnected_ms;
-    if (writers->count == 0) {
-        return;
-    }
-    /* An earlier fetch may lack the output that was confirmed. */
-    if (input->fetched->asked_ms >= writers->latest.confirmed_ms) {
-        input->delivered_ms = writers->latest.delivered_ms;
-    } else if (input->fetched->asked_ms >= writers->before.confirmed_ms) {
-        input->delivered_ms = writers->before.delivered_ms;
-    }
-    clock->is_at_end &= input->delivered_ms != 0;
-    clock->asked_ms =
-        MIN(clock->asked_ms, MAX(input->delivered_ms, clock->newest_ms));
 }

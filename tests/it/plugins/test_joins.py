@@ -206,13 +206,23 @@ def test_a_window_waits_for_producers_after_a_start(op):
 
 def test_the_plan_warns_of_history_out_of_order_and_of_dead_letters(op):
     op.apply(TOPICS)
-    op.send("a", *(at(ms, '{"id":1}') for ms in (90_000, 91_000, 0, 92_000)))
+    op.send("a", *(at(ms, '{"id":1}') for ms in (90_000, 0, *[91_000] * 3)))
     op.send("b", at(0, "{}"))
     (op.path / "config.lua").write_text(pipeline("{ 'join', by = 'id' }"))
     plan = op.run("plan", code=2)
-    assert "1 of the last 5 records follow newer ones" in plan
+    assert "1 of the last 6 records follow newer ones" in plan
     assert "by up to 90 s" in plan
-    assert re.search('1 of the last 5 .* dead letters.* has no "id"', plan)
+    assert re.search('1 of the last 6 .* dead letters.* has no "id"', plan)
+
+
+def test_the_plan_passes_the_stray_timestamps_that_the_clock_passes(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(ms) for ms in (*[90_000] * 3, *range(9))))
+    config = pipeline("'join'")
+    (op.path / "config.lua").write_text(config)
+    assert "follow newer ones" not in op.run("plan", code=2)
+    op.apply(config)
+    op.status(records=12, late=0)
 
 
 def test_a_rewind_without_the_state_finds_nothing_late(op):

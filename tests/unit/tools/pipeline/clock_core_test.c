@@ -77,7 +77,7 @@ enum { WALL_MS = 10000000 };
 static int64_t judge(struct clock_partition *part, const int64_t *times,
                      size_t count)
 {
-    clock_judge_next(part, times, count, WALL_MS);
+    clock_judge_next(part, times, count, false, WALL_MS);
     return part->newest_ms;
 }
 
@@ -126,18 +126,42 @@ static void an_import_holds_its_empty_partitions_at_first(void **state)
     }
 }
 
-static void
-the_merge_waits_only_while_a_stalled_partition_catches_up(void **state)
+static void a_first_record_without_a_timestamp_holds_a_backlog(void **state)
 {
-    struct clock_patience patience = {0};
+    const int64_t times[] = {-1, -1, 7};
+    struct clock_partition part = {.newest_ms = CLOCK_HELD, .asked_ms = 900};
 
     (void)state;
-    assert_true(clock_is_patient(&patience, 10, 20, WALL_MS));
-    assert_true(clock_is_patient(&patience, 20, 500, WALL_MS + 2900));
-    assert_true(clock_is_patient(&patience, 21, 500, WALL_MS + 5800));
-    assert_false(clock_is_patient(&patience, 22, 500, WALL_MS + 5900));
-    assert_false(clock_is_patient(&patience, 23, 900, WALL_MS + 9000));
-    assert_true(clock_is_patient(&patience, INT64_MAX, 900, WALL_MS + 9000));
+    clock_judge_next(&part, times, 3, true, WALL_MS);
+    assert_true(clock_advance(&part, 1, WALL_MS) == CLOCK_HELD);
+    clock_judge_next(&part, times, 2, true, WALL_MS);
+    assert_int_equal(clock_advance(&part, 1, WALL_MS), 900);
+}
+
+static int64_t time_after_fetch(const struct clock_writers *writers,
+                                int64_t sent_ms)
+{
+    struct clock_partition part = {
+        .newest_ms = 5, .is_at_end = true, .asked_ms = WALL_MS};
+
+    clock_hold(&part, writers, sent_ms);
+    return clock_advance(&part, 1, WALL_MS);
+}
+
+static void a_quiet_partition_waits_for_its_writers(void **state)
+{
+    struct clock_writers writers = {.reconnected_ms = 10};
+
+    (void)state;
+    assert_int_equal(time_after_fetch(&writers, 9), 5);
+    assert_int_equal(time_after_fetch(&writers, 10), WALL_MS);
+    writers.has_pipelines = true;
+    assert_int_equal(time_after_fetch(&writers, 10), 5);
+    writers.before = (struct clock_progress){700, 20};
+    writers.latest = (struct clock_progress){800, 30};
+    assert_int_equal(time_after_fetch(&writers, 19), 5);
+    assert_int_equal(time_after_fetch(&writers, 29), 700);
+    assert_int_equal(time_after_fetch(&writers, 30), 800);
 }
 
 int main(void)
@@ -152,8 +176,8 @@ int main(void)
         cmocka_unit_test(a_stray_timestamp_does_not_move_the_time),
         cmocka_unit_test(a_lone_recent_record_does_not_end_an_import),
         cmocka_unit_test(an_import_holds_its_empty_partitions_at_first),
-        cmocka_unit_test(
-            the_merge_waits_only_while_a_stalled_partition_catches_up),
+        cmocka_unit_test(a_first_record_without_a_timestamp_holds_a_backlog),
+        cmocka_unit_test(a_quiet_partition_waits_for_its_writers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
