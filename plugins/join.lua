@@ -11,21 +11,25 @@ local grouping = require "lib.grouping"
 
 -- The state has one entry for each key, "SOURCE,SOURCE KEY". It has a side for
 -- each source, in the order of their names, with a row for each waiting record.
---   ENTRY  1 if its timer has work; that time; the timestamp up to which rows
---          leave then; the lowest timestamp, the highest, and the lowest of an
---          unmatched row; the last id; the numbers of rows; the two sides
+--   ENTRY  1 if its timer has work; the lowest timestamp, the highest, and the
+--          lowest of an unmatched row; the last id; the numbers of rows; the sides
+--   WORK   then also that timer's time, and the timestamp up to which rows leave
 --   ROW    the timestamp; 1 while it is unmatched; an id; the JSON; the rest
 -- Each record rewrites its key's entry, so only the first few KiB of records are
 -- in their rows. Each other one is in the entry "ID#SOURCE,SOURCE KEY".
-local ENTRY, ROW, BODY = "<BjjjjjjHHs4s4", "<jBjs4s4", "<s4s4"
+local ENTRY, ROW, BODY = "<BjjjjHHs4s4", "<jBjs4s4", "<s4s4"
+local WORK = ENTRY .. "jj"
 local MARK_AT, INLINE_BYTES = 8, 4096
 local WAITING_MAX, OUTPUT_BYTES_MAX = 10000, 15 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
-local pack, unpack, state = string.pack, string.unpack, tm.state
+local pack, unpack, byte = string.pack, string.unpack, string.byte
+local emit, NULL, state = tm.emit, tm.NULL, tm.state
+local get, set, is_late = state.get, state.set, state.is_late
 local NONE = math.maxinteger
 local within, grace, unmatched, paths
-local first, second, lower, target, prefix, opening, middle
+local first, second, lower, prefix, opening, middle
+local pair = { headers = NULL } -- one table for all emits is faster
 
 -- Packs a string that may be nil.
 ---@param text string?
@@ -40,7 +44,7 @@ end
 ---@return integer after
 local function unpack_text(packed, at)
   local is_present, text, after = unpack("<Bs4", packed, at)
-  return is_present == 1 and text or tm.NULL, after
+  return is_present == 1 and text or NULL, after
 end
 
 -- The parts that make a record whole again, beside its key. Most values equal
@@ -71,7 +75,7 @@ local function emit_unmatched(json, packed)
     header[2], after = unpack_text(packed, after)
     headers[#headers + 1] = header
   end
-  tm.emit { topic = unmatched, key = key, value = value, headers = headers,
+  emit { topic = unmatched, key = key, value = value, headers = headers,
     timestamp = timestamp }
 end
 
@@ -102,9 +106,9 @@ local function emit_pair(time, json, rest)
   local value = is_first and opening .. own_json .. middle .. json .. "}"
     or opening .. json .. middle .. own_json .. "}"
   rest = is_first and own_rest or rest
-  tm.emit { topic = target, value = value, headers = tm.NULL,
-    key = (paths or rest == "") and own_key or unpack_text(rest, 1),
-    timestamp = time > own_time and time or own_time }
+  pair.key = (paths or rest == "") and own_key or unpack_text(rest, 1)
+  pair.value, pair.timestamp = value, time > own_time and time or own_time
+  emit(pair)
   return #value + #own_key + 64
 end
 
@@ -119,7 +123,7 @@ local function emit_pairs(name, side)
   while at <= #side do
     local time, mark, id, json, rest, after = unpack(ROW, side, at)
     if time - own_time <= within and own_time - time <= within then
-      if id > 0 then json, rest = unpack(BODY, state.get(id .. "#" .. name)) end
+      if id > 0 then json, rest = unpack(BODY, get(id .. "#" .. name)) end
       if bytes + #json + #own_json > OUTPUT_BYTES_MAX then
         refuse_key(own_key, "the pairs of one record exceed 15 MiB")
       end
@@ -145,15 +149,19 @@ end
 ---@param latest integer
 ---@param alone integer
 ---@param last_id integer
----@param ... integer|string # the numbers of rows, and the sides
-local function store(name, due_min, earliest, latest, alone, last_id, ...)
+---@param lefts integer # the numbers of rows
+---@param rights integer
+---@param left string
+---@param right string
+local function store(name, due_min, earliest, latest, alone, last_id, lefts, rights,
+  left, right)
   local leaving = earliest + within < latest and earliest + within or latest
   if alone < leaving then leaving = alone end
   local has_work = leaving < latest or alone < NONE or last_id > 0
   local due = leaving + within + grace + 1
   if due < due_min then due = due_min end
-  state.set(name, pack(ENTRY, has_work and 1 or 0, due, leaving, earliest, latest,
-    alone, last_id, ...), due)
+  set(name, pack(has_work and WORK or ENTRY, has_work and 1 or 0, earliest, latest,
+    alone, last_id, lefts, rights, left, right, due, leaving), due)
 end
 
 -- Pairs the record with the waiting ones of its key, and lets it wait too.
@@ -161,12 +169,12 @@ end
 ---@param topic string
 local function add_record(record, topic)
   local name = prefix .. own_key
-  local packed, has_partner = state.get(name), false
+  local packed, has_partner = get(name), false
   local earliest, latest, alone, last_id = own_time, own_time, NONE, 0
   local _, count, others, own, other = nil, 0, 0, "", ""
   if packed then
     local other_alone
-    _, _, _, earliest, latest, alone, last_id, count, others, own, other =
+    _, earliest, latest, alone, last_id, count, others, own, other =
       unpack(ENTRY, packed)
     if topic ~= lower then count, others, own, other = others, count, other, own end
     if count >= WAITING_MAX then
@@ -184,7 +192,7 @@ local function add_record(record, topic)
   end
   if #own + #json + #rest > INLINE_BYTES then
     id, last_id = last_id + 1, last_id + 1
-    state.set(id .. "#" .. name, pack(BODY, json, rest))
+    set(id .. "#" .. name, pack(BODY, json, rest))
     json, rest = "", ""
   end
   own, count = own .. pack(ROW, own_time, mark, id, json, rest), count + 1
@@ -206,8 +214,8 @@ local function expire(name, side, leaving, lowest)
       kept[#kept + 1], lowest.time = side:sub(at, after - 1), math.min(lowest.time, time)
       if mark == 1 then lowest.alone = math.min(lowest.alone, time) end
     elseif id > 0 then
-      json, rest = unpack(BODY, state.get(id .. "#" .. name))
-      state.set(id .. "#" .. name, nil)
+      json, rest = unpack(BODY, get(id .. "#" .. name))
+      set(id .. "#" .. name, nil)
     end
     if time <= leaving and mark == 1 and unmatched then emit_unmatched(json, rest) end
     at = after
@@ -230,7 +238,7 @@ local function take_topics(sources, targets)
   if #sources ~= 2 then
     error('join needs two sources, such as from = { "orders", "payments" }', 0)
   end
-  first, second, target = sources[1], sources[2], targets[1]
+  first, second, pair.topic = sources[1], sources[2], targets[1]
   lower = first < second and first or second
   prefix = lower .. "," .. (lower == first and second or first) .. " "
   opening, middle = ('{"%s":'):format(first), (',"%s":'):format(second)
@@ -238,7 +246,7 @@ local function take_topics(sources, targets)
     error(unmatched and ('write to = { "PAIRS", "%s" }: first the topic of the \z
       pairs, then that of `unmatched`'):format(unmatched)
       or ('join writes only to "%s": set unmatched = "%s", or remove the other \z
-      targets'):format(target, targets[2]), 0)
+      targets'):format(targets[1], targets[2]), 0)
   end
 end
 
@@ -274,7 +282,7 @@ return {
     end
     if time + 2 * within + grace + 1 < time then return grouping.too_far_ahead() end
     -- Its earliest partner would have been due at this time.
-    if tm.state.is_late(time + grace + 1) then return grouping.late(time) end
+    if is_late(time + grace + 1) then return grouping.late(time) end
     is_first = topic == first
     local path = paths and paths[is_first and 1 or 2]
     local key, reason, bytes = grouping.key_of(record, path)
@@ -292,9 +300,9 @@ return {
   end,
   on_due = function(name, packed)
     -- An earlier processor of this pipeline may have left other entries.
-    if type(packed) ~= "string" or packed:byte(1) ~= 1
+    if type(packed) ~= "string" or byte(packed) ~= 1
       or not name:find("^[%w._-]+,[%w._-]+ ") then return end
-    local _, due, leaving, _, latest, _, last_id, _, _, left, right = unpack(ENTRY, packed)
+    local _, _, latest, _, last_id, _, _, left, right, due, leaving = unpack(WORK, packed)
     local lowest = { time = NONE, alone = NONE }
     left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
     if leaving < latest then

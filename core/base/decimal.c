@@ -187,3 +187,20 @@ bool decimal_is_unusual(struct str text)
            (text.len - sign >= strlen(tiny) &&
             memcmp(text.ptr + sign, tiny, strlen(tiny)) == 0);
 }
+
+struct str decimal_print_whole(bool is_negative, uint64_t number,
+                               char room[static DECIMAL_BYTES_MAX])
+{
+    char *end = room + DECIMAL_BYTES_MAX;
+    char *at = end;
+
+    number = is_negative ? -number : number;
+    do {
+        *--at = (char)('0' + number % 10);
+        number /= 10;
+    } while (number > 0);
+    if (is_negative) {
+        *--at = '-';
+    }
+    return str_sub(at, (size_t)(end - at));
+}

@@ -34,6 +34,10 @@ static inline bool decimal_equal(struct str a, struct str b)
 
 /* Prints a finite float with the fewest digits that give the same float. */
 void decimal_print_shortest(double number, char out[static DECIMAL_BYTES_MAX]);
+/* Faster than printf. A negative number comes as its two's complement. The
+ * result points into `room`. */
+struct str decimal_print_whole(bool is_negative, uint64_t number,
+                               char room[static DECIMAL_BYTES_MAX]);
 /* Whether the float that `text` was read as holds all of its digits: the text
  * has at most 17 significant digits, and the float rounds to them. */
 bool decimal_fits(struct str text, double number);

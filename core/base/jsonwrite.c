@@ -4,6 +4,7 @@
  * and integers do without fprintf(). */
 #include "base/jsonwrite.h"
 #include "base/base64.h"
+#include "base/decimal.h"
 #include "base/memtext.h"
 #include "base/text.h"
 #include <math.h>
@@ -63,18 +64,9 @@ static void jsonwrite_quote(FILE *out, struct str text)
 
 static void jsonwrite_digits(FILE *out, bool is_negative, uint64_t number)
 {
-    char digits[24];
-    char *at = digits + sizeof(digits);
+    char room[DECIMAL_BYTES_MAX];
 
-    number = is_negative ? -number : number;
-    do {
-        *--at = (char)('0' + number % 10);
-        number /= 10;
-    } while (number > 0);
-    if (is_negative) {
-        *--at = '-';
-    }
-    jsonwrite_put(out, str_sub(at, (size_t)(digits + sizeof(digits) - at)));
+    jsonwrite_put(out, decimal_print_whole(is_negative, number, room));
 }
 
 static void jsonwrite_comma(struct json *json)

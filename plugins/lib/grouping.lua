@@ -1,5 +1,6 @@
 -- grouping: the time and the key by which `join` and `window` group a record.
 local EXACT = { big = "string" }
+local byte = string.byte
 local grouping = {}
 
 -- A record without a timestamp counts from the time when it is read.
@@ -33,7 +34,7 @@ function grouping.key_of(record, path)
     return as_text(value), reason
   end
   local key = record.key
-  if key and key:byte(1) == 0 and tm.schema.of(key, true) then
+  if key and byte(key) == 0 and tm.schema.of(key, true) then
     return as_text(record:key_json("", EXACT)) or key, nil, key
   end
   return key

@@ -415,17 +415,21 @@ static enum err vm_call(struct vm *vm, lua_CFunction body, void *arg,
     return err;
 }
 
-static void vm_start_clock(struct vm *vm, struct allowance allowance,
-                           bool is_counting)
+/* Returns the monotonic time. */
+static int64_t vm_start_clock(struct vm *vm, struct allowance allowance,
+                              bool is_counting)
 {
-    vm->time = (struct allowance_use){.allowance = allowance,
-                                      .begun_ns = watchdog_guess_cpu_ns()};
+    int64_t now_ns = watchdog_now_ns();
+
+    vm->time = (struct allowance_use){
+        .allowance = allowance, .begun_ns = watchdog_guess_cpu_ns(now_ns)};
     vm->is_counting = is_counting;
     vm->expired = false;
     vm->was_full = false;
     vm->has_collected = false;
     vm->input_bytes = 0;
     vm_arm(vm);
+    return now_ns;
 }
 
 enum err vm_run(struct vm *vm, lua_CFunction body, void *arg, struct why *why)
@@ -451,10 +455,10 @@ enum err vm_run_watched(struct vm *vm, lua_CFunction body, void *arg,
     vm_start_clock(vm, allowance, true);
     return vm_call(vm, body, arg, why);
 #else
+    int64_t now_ns = vm_start_clock(vm, allowance, false);
     enum err err;
 
-    vm_start_clock(vm, allowance, false);
-    watchdog_begin(allowance_quiet_ns(&vm->time), vm_read_clock, vm);
+    watchdog_begin(now_ns, allowance_quiet_ns(&vm->time), vm_read_clock, vm);
     err = vm_call(vm, body, arg, why);
     watchdog_end();
     return err;

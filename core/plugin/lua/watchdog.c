@@ -75,12 +75,11 @@ int64_t watchdog_now_ns(void)
     return watchdog_read(CLOCK_MONOTONIC);
 }
 
-int64_t watchdog_guess_cpu_ns(void)
+int64_t watchdog_guess_cpu_ns(int64_t now_ns)
 {
     enum { GUESS_NS = 100000 };
     static _Thread_local int64_t read_at_ns;
     static _Thread_local int64_t cpu_ns;
-    int64_t now_ns = watchdog_now_ns();
 
     if (now_ns - read_at_ns > GUESS_NS) {
         read_at_ns = now_ns;
@@ -210,10 +209,10 @@ static struct watchdog_slot *watchdog_take_slot(int64_t due_ns)
     }
 }
 
-void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
+void watchdog_begin(int64_t now_ns, int64_t delay_ns,
+                    void (*interrupt)(void *arg), void *arg)
 {
-    int64_t due_ns =
-        watchdog_now_ns() + MAX(delay_ns, (int64_t)ALLOWANCE_TICK_NS);
+    int64_t due_ns = now_ns + MAX(delay_ns, (int64_t)ALLOWANCE_TICK_NS);
 
     must(watchdog_own.slot == NULL);
     must(pthread_once(&watchdog.once, watchdog_start) == 0);

@@ -1,9 +1,6 @@
 /* state_record_core.c - see state_record_core.h. */
 #include "tools/pipeline/state_record_core.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 void state_record_write(const struct store_entry *entry, int64_t now_ms,
                         struct state_record *out)
 {
@@ -21,9 +18,10 @@ void state_record_write(const struct store_entry *entry, int64_t now_ms,
             (struct record_header){STR_LIT("type"), STR_LIT("json")};
     }
     if (entry->due_ms != STORE_NEVER) {
-        snprintf(out->due, sizeof(out->due), "%" PRId64, entry->due_ms);
-        out->headers[record->headers_count++] =
-            (struct record_header){STR_LIT("due"), str_of(out->due)};
+        out->headers[record->headers_count++] = (struct record_header){
+            STR_LIT("due"),
+            decimal_print_whole(entry->due_ms < 0, (uint64_t)entry->due_ms,
+                                out->due)};
     }
 }
 

@@ -10,13 +10,14 @@
 #ifndef PIPELINE_STATE_RECORD_CORE_H
 #define PIPELINE_STATE_RECORD_CORE_H
 
+#include "base/decimal.h"
 #include "plugin/tm/store_core.h"
 #include "wire/batch.h"
 
 struct state_record {
     struct batch_record record; /* points into the entry, and to the rest */
     struct record_header headers[2];
-    char due[sizeof("-9223372036854775808")];
+    char due[DECIMAL_BYTES_MAX];
 };
 
 void state_record_write(const struct store_entry *entry, int64_t now_ms,
