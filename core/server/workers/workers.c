@@ -154,7 +154,6 @@ static void workers_renew(struct workers_entry *entry,
     entry->status.metrics_count = 0;
     entry->status.half_deleted.text[0] = '\0';
     entry->status.warning.text[0] = '\0';
-    entry->status.late_at_ms = 0;
     workers_status_set(entry,
                        pipeline->is_paused ? WORKER_PAUSED : WORKER_STARTING);
 }
@@ -193,7 +192,10 @@ static void workers_follow(struct workers_entry *entry,
         return;
     }
     if (entry->must_renew) {
-        entry->accepted = has_changed ? 0 : entry->accepted;
+        if (has_changed) {
+            entry->accepted = 0;
+            entry->status.late_at_ms = 0;
+        }
         entry->must_renew = false;
         entry->fingerprint = survey.fingerprint;
         workers_renew(entry, pipeline);

@@ -215,6 +215,19 @@ def test_the_plan_warns_of_history_out_of_order_and_of_dead_letters(op):
     assert re.search('1 of the last 6 .* dead letters.* has no "id"', plan)
 
 
+@pytest.mark.parametrize("alias, call", [("late = tm.state.is_late", "late"),
+                                         ("s = tm.state", "s.is_late")])
+def test_a_script_may_ask_for_lateness_through_a_variable(op, alias, call):
+    op.apply(TOPICS)
+    op.send("a", *(at(ms) for ms in (9000, 0, *[9000] * 3)))
+    (op.path / "plugins").mkdir(exist_ok=True)
+    (op.path / "plugins/own.lua").write_text(f"""local {alias}
+      return {{ api = 2, needs = {{ "state" }},
+        on_record = function(record) {call}(record.timestamp + 1) end }}""")
+    (op.path / "config.lua").write_text(pipeline("'own'", "'a'"))
+    assert "1 of the last 5 records follow" in op.run("plan", code=2)
+
+
 def test_the_plan_passes_the_stray_timestamps_that_the_clock_passes(op):
     op.apply(TOPICS)
     op.send("a", *(at(ms) for ms in (*[90_000] * 3, *range(9))))
