@@ -8,6 +8,7 @@ import streams
 from cluster import until
 from network import Relay
 from pipelines import PADDED_SUM, Operator, is_alive
+from slow import SlowDisk
 
 CONFIG = """
 topics = { src = { partitions = 6 }, out = { partitions = 6 } }
@@ -78,9 +79,14 @@ def test_the_worker_outlasts_the_other_brokers(new_cluster, tmp_path):
 
 
 @pytest.mark.parametrize("fault", [
-    "kill", pytest.param("isolate", marks=pytest.mark.slow)])
+    "kill", pytest.param("isolate", marks=pytest.mark.slow),
+    pytest.param("kill on slow disks", marks=pytest.mark.slow)])
 def test_a_join_is_right_through_a_failover(new_cluster, tmp_path, fault):
-    cluster = new_cluster(network=Relay).start()
+    cluster = new_cluster(network=Relay)
+    if fault == "kill on slow disks":
+        for node in cluster:
+            node.spawn(**SlowDisk(node.folder, sync_ms=30).env)
+    cluster.start()
     op = Operator(tmp_path, cluster[1].data)
     op.apply(streams.declare(()))
     began = streams.now_ms() - 86_400_000
