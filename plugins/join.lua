@@ -20,12 +20,12 @@ local grouping = require "lib.grouping"
 local ENTRY, ROW, BODY = "<BjjjjHHs4s4", "<jBjs4s4", "<s4s4"
 local WORK = ENTRY .. "jj"
 local MARK_AT, INLINE_BYTES = 8, 4096
-local WAITING_MAX, OUTPUT_BYTES_MAX = 10000, 15 << 20
+local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
 local pack, unpack, byte = string.pack, string.unpack, string.byte
-local emit, NULL, state = tm.emit, tm.NULL, tm.state
-local get, set, is_late = state.get, state.set, state.is_late
+local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
+local emit, NULL = tm.emit, tm.NULL
 local NONE = math.maxinteger
 local within, grace, unmatched, paths
 local first, second, lower, prefix, opening, middle
@@ -141,8 +141,8 @@ local function emit_pairs(name, side)
   return parts and table.concat(parts) .. side:sub(copied) or side, alone, bytes > 0
 end
 
--- Unmatched rows leave on time. Others wait a little for each other, so that a
--- pair needs only one timer, which has no work.
+-- Unmatched rows leave on time. Others wait for each other, for up to `within`,
+-- so that a pair needs only one timer, which has no work.
 ---@param name string
 ---@param due_min integer # later than its timer, also if `within` was lowered
 ---@param earliest integer
@@ -201,23 +201,30 @@ local function add_record(record, topic)
 end
 
 -- Removes the rows up to a timestamp, and emits the unmatched ones among them.
+-- If those are too large for one call, the rest stay for the next.
 ---@param name string
 ---@param side string
 ---@param leaving integer
----@param lowest { time: integer, alone: integer } # gets those of the other rows
+---@param lowest { time: integer, alone: integer, bytes: integer } # gets the
+--- times of the rows that stay, and the size of the emits
 ---@return string[] rows
 local function expire(name, side, leaving, lowest)
   local at, kept = 1, {}
   while at <= #side do
     local time, mark, id, json, rest, after = unpack(ROW, side, at)
-    if time > leaving then
+    if time > leaving or lowest.bytes > UNMATCHED_BYTES then
       kept[#kept + 1], lowest.time = side:sub(at, after - 1), math.min(lowest.time, time)
       if mark == 1 then lowest.alone = math.min(lowest.alone, time) end
-    elseif id > 0 then
-      json, rest = unpack(BODY, get(id .. "#" .. name))
-      set(id .. "#" .. name, nil)
+    else
+      if id > 0 then
+        json, rest = unpack(BODY, get(id .. "#" .. name))
+        set(id .. "#" .. name, nil)
+      end
+      if mark == 1 and unmatched then
+        emit_unmatched(json, rest)
+        lowest.bytes = lowest.bytes + #json + #rest
+      end
     end
-    if time <= leaving and mark == 1 and unmatched then emit_unmatched(json, rest) end
     at = after
   end
   return kept
@@ -273,7 +280,9 @@ return {
   init = function(options, env)
     within, grace, unmatched = options.within, options.grace, options.unmatched
     paths = check_paths(options.by)
-    if env.sources then take_topics(env.sources, env.targets) end
+    if not env.sources then return end
+    take_topics(env.sources, env.targets)
+    if unmatched then env.delays[unmatched] = within + grace + 1 end
   end,
   on_record = function(record)
     local topic, time = record.topic, grouping.time_of(record)
@@ -303,9 +312,9 @@ return {
     if type(packed) ~= "string" or byte(packed) ~= 1
       or not name:find("^[%w._-]+,[%w._-]+ ") then return end
     local _, _, latest, _, last_id, _, _, left, right, due, leaving = unpack(WORK, packed)
-    local lowest = { time = NONE, alone = NONE }
+    local lowest = { time = NONE, alone = NONE, bytes = 0 }
     left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
-    if leaving < latest then
+    if #left + #right > 0 then
       store(name, due + 1, lowest.time, latest, lowest.alone, last_id, #left, #right,
         table.concat(left), table.concat(right))
     end

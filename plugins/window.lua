@@ -82,8 +82,9 @@ return {
       doc = "The path of the field to group by; without it, the record's key" },
     sum = { type = "string", doc = "The path of a number to add up" },
   },
-  init = function(options)
+  init = function(options, env)
     size, grace, by, sum = options.size, options.grace, options.by, options.sum
+    if env.targets then env.delays[env.targets[1]] = grace + 1 end
   end,
   on_record = function(record)
     local timestamp = grouping.time_of(record)

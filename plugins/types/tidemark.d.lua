@@ -94,6 +94,8 @@
 ---@field sources string[]?
 ---A pipeline's `to`; nil without a pipeline.
 ---@field targets string[]?
+---For init() to fill: by how many ms on_due's output to a target is old.
+---@field delays table<string, integer>?
 ---True in `plugin check` without any options.
 ---@field check boolean?
 

@@ -4,12 +4,17 @@
 
 #include "config/plan/plan_private.h"
 
+/* Joins of joins multiply the paths of a field. After so many, each further
+ * topic is visited only once. */
+enum { TRACE_NESTED_MAX = 1000 };
+
 struct tracer {
     const struct auth *auth;
     const struct hidden *hidden;
     struct arena *arena;
-    struct map stored; /* the most certain trail to each topic */
-    struct map shown;  /* the listed trail of each topic and view */
+    struct map stored; /* the most certain trail to each topic, for each path */
+    int32_t nested_count;
+    struct map shown; /* the listed trail of each topic and view */
     const struct trail **end;
 };
 
@@ -192,6 +197,7 @@ static void trace_nested(struct tracer *t, struct str source, struct trail *at)
     nested.field = arena_printf(t->arena, "%.*s.%.*s", STR_ARG(source),
                                 STR_ARG(outer->field));
     t->hidden = &nested;
+    t->nested_count++;
     trace_produced(t, at);
     t->hidden = outer;
 }
@@ -229,12 +235,17 @@ static void trace_pipeline(struct tracer *t, const struct trail *from,
 static void trace_stored(struct tracer *t, struct trail *at)
 {
     const struct dataflow_node *node = at->node;
-    const struct trail *earlier = map_find(&t->stored, node->name);
+    struct str key =
+        t->nested_count > TRACE_NESTED_MAX
+            ? node->name
+            : arena_printf(t->arena, "%.*s %.*s", STR_ARG(node->name),
+                           STR_ARG(t->hidden->field));
+    const struct trail *earlier = map_find(&t->stored, key);
 
     if (earlier != NULL && (earlier->is_certain || !at->is_certain)) {
         return;
     }
-    (void)map_put(&t->stored, node->name, at);
+    (void)map_put(&t->stored, key, at);
     if (trace_shows(t, node, NULL)) {
         trace_list(t, at);
     }

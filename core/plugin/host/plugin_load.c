@@ -283,6 +283,10 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
                    spec->pipeline.sources_count);
     load_set_names(lua, "targets", spec->pipeline.targets,
                    spec->pipeline.targets_count);
+    if (spec->pipeline.targets_count > 0) {
+        lua_newtable(lua);
+        lua_setfield(lua, -2, "delays");
+    }
     lua_pushinteger(lua, spec->partitions);
     lua_setfield(lua, -2, "partitions");
     lua_pushinteger(lua, spec->node_id);
@@ -334,6 +338,34 @@ static void load_complain_of_list(lua_State *lua, struct plugin_load *load)
     }
 }
 
+/* Reads what init() has put into env.delays. env is at the top. */
+static void load_read_delays(lua_State *lua, const struct plugin_spec *spec)
+{
+    const struct plugin_topics *topics = &spec->pipeline;
+    struct plugin *plugin = container_of(vm_of(lua), struct plugin, vm);
+
+    if (topics->targets_count == 0 ||
+        lua_getfield(lua, -1, "delays") != LUA_TTABLE) {
+        return;
+    }
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+        int32_t at =
+            lua_type(lua, -2) == LUA_TSTRING ? 0 : topics->targets_count;
+
+        while (at < topics->targets_count &&
+               !str_eq(topics->targets[at], tm_check_str(lua, -2))) {
+            at++;
+        }
+        if (at == topics->targets_count || lua_tointeger(lua, -1) <= 0) {
+            luaL_error(lua,
+                       "%s: env.delays takes a target and its milliseconds, "
+                       "such as env.delays[env.targets[1]] = 60000",
+                       spec->files[0].name.ptr);
+        }
+        plugin->delays_ms[at] = lua_tointeger(lua, -1);
+    }
+}
+
 /* Calls init() of the table, if it has one. The options are at the top. */
 static void load_init(lua_State *lua, int table, struct plugin_load *load)
 {
@@ -341,15 +373,17 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
 
     lua_pushstring(lua, load->spec->files[0].name.ptr);
     lua_pushcclosure(lua, load_init_failed, 1);
+    load_push_env(lua, load->spec);
     if (lua_getfield(lua, table, "init") == LUA_TFUNCTION) {
         lua_pushvalue(lua, options);
-        load_push_env(lua, load->spec);
+        lua_pushvalue(lua, options + 2);
         if (lua_pcall(lua, 2, 0, options + 1) != LUA_OK) {
             if (lua_istable(lua, -1)) {
                 load_complain_of_list(lua, load);
             }
             lua_error(lua);
         }
+        load_read_delays(lua, load->spec);
     }
     lua_settop(lua, options - 1);
 }

@@ -3,6 +3,7 @@
 #ifndef PLUGIN_PLUGIN_PRIVATE_H
 #define PLUGIN_PLUGIN_PRIVATE_H
 
+#include "metadata/model/pipeline_core.h"
 #include "plugin/host/plugin.h"
 #include "plugin/host/plugin_record.h"
 #include "plugin/lua/vm.h"
@@ -21,6 +22,7 @@ struct plugin {
     int64_t wrong_home_max; /* the highest result that was not a partition */
     size_t loaded_bytes;    /* of the state after init() */
     bool ran_out_of_memory; /* since plugin_is_clogged() */
+    int64_t delays_ms[PIPELINE_TARGETS_MAX]; /* of env.delays */
 };
 
 /* The processor time for a call with so many records and bytes. An assignor's

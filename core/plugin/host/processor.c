@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "plugin/host/plugin_private.h"
+#include "plugin/host/traits_core.h"
 #include "plugin/tm/lookup_table.h"
 #include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_verdict.h"
@@ -47,6 +48,8 @@ enum err processor_open(const struct processor_options *options,
     for (int32_t i = 0; i < count; i++) {
         sites_add(&(*out)->call.sites, files[i].name, files[i].text,
                   &(*out)->arena);
+        (*out)->call.asks_late |= traits_asks_late(
+            &(struct plugin_source_file){.text = files[i].text}, 1);
     }
     return ERR_NONE;
 }
@@ -59,6 +62,11 @@ void processor_close(struct processor *processor)
         arena_reset(&processor->arena);
         mem_free(processor);
     }
+}
+
+int64_t processor_delay_ms(const struct processor *processor, int32_t target)
+{
+    return processor->plugin->delays_ms[target];
 }
 
 /* Pushes on_record and its two arguments. */

@@ -43,6 +43,10 @@ MUST_USE enum err processor_open(const struct processor_options *options,
 /* processor: NULL is accepted. */
 void processor_close(struct processor *processor);
 
+/* How far the timestamps that on_due gives this target can be before the time
+ * of its entry. 0: the script has not declared that. */
+int64_t processor_delay_ms(const struct processor *processor, int32_t target);
+
 /* Calls on_record. */
 struct processor_result
 processor_on_record(struct processor *processor,

@@ -131,29 +131,10 @@ int traits_read_api(struct str source)
     return api;
 }
 
-/* Whether it calls a field with that name, of any table. */
-static bool traits_calls_field(struct str source, const char *name)
-{
-    bool follows_dot = false;
-    bool follows_field = false;
-    struct lexer at;
-
-    lexer_init(&at, source);
-    for (lexer_next(&at); at.kind != LEXER_END; lexer_next(&at)) {
-        if (follows_field && lexer_is_sign(&at, '(')) {
-            return true;
-        }
-        follows_field = follows_dot && lexer_is_word(&at, name);
-        follows_dot = lexer_is_sign(&at, '.');
-    }
-    return false;
-}
-
 bool traits_asks_late(const struct plugin_source_file *files, int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (lexer_has_path(files[i].text, "state.is_late") ||
-            traits_calls_field(files[i].text, "is_late")) {
+        if (lexer_has_path(files[i].text, "tm.state.is_late")) {
             return true;
         }
     }

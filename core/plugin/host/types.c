@@ -43,6 +43,8 @@ static const struct plugin_record_field types_env[] = {
     {"generation", "integer", "Counts the changes of plugin and options."},
     {"sources", "string[]?", "A pipeline's `from`; nil without a pipeline."},
     {"targets", "string[]?", "A pipeline's `to`; nil without a pipeline."},
+    {"delays", "table<string, integer>?",
+     "For init() to fill: by how many ms on_due's output to a target is old."},
     {"check", "boolean?", "True in `plugin check` without any options."},
     {NULL, NULL, NULL},
 };

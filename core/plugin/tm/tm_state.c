@@ -98,6 +98,11 @@ static int tm_state_is_late(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "state");
 
+    /* The broker would not hold the clock for the writers of the sources. */
+    if (!call->asks_late) {
+        return luaL_error(lua, "is_late needs its full name in the script: "
+                               "write tm.state.is_late");
+    }
     call->notes.asked_due_ms =
         tm_call_read_time(lua, 1, "tm.state.is_late: due");
     lua_pushboolean(lua, tm_state_note_late(call, call->notes.asked_due_ms));

@@ -106,8 +106,8 @@ enum { WORKER_LATE_MS = 3600 * 1000 };
     "records came after their results were written, so these results lack "    \
     "them"
 #define WORKER_LATE_REMEDY                                                     \
-    "see `tidemark dlq reasons` of the pipeline. If producers or earlier "     \
-    "pipelines take longer than `grace`, raise it. "                           \
+    "see `tidemark dlq reasons` of the pipeline. If producers take longer "    \
+    "than `grace`, raise it. "                                                 \
     "To correct the results, or to process history, rewind the pipeline and "  \
     "delete its state; history must be in the order of time"
 

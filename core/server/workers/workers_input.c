@@ -98,21 +98,73 @@ int32_t workers_list_earlier(const struct image *image,
     return count;
 }
 
-/* The writers for which the worker's clock waits. */
+/* Gives each earlier pipeline a higher stage than all that it feeds. Returns
+ * the highest. */
+static int32_t workers_find_stages(const struct image *image,
+                                   const struct pipeline **earlier,
+                                   int32_t count, int32_t *stages)
+{
+    int32_t stage = 0;
+    bool has_risen = true;
+
+    for (; has_risen && stage < count; stage += has_risen) {
+        has_risen = false;
+        for (int32_t reader = 0; reader < count; reader++) {
+            for (int32_t i = 0; stages[reader] == stage && i < count; i++) {
+                if (workers_feeds(image, earlier[i], earlier[reader])) {
+                    stages[i] = stage + 1;
+                    has_risen = true;
+                }
+            }
+        }
+    }
+    return stage;
+}
+
+/* The ids of the topics whose records the pipeline reads. */
+static void workers_add_read_ids(const struct image *image,
+                                 const struct pipeline *pipeline,
+                                 struct json *list)
+{
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *source =
+            image_resolve(image, image_find_topic(image, pipeline->sources[i]));
+
+        if (source != NULL) {
+            JSON_ADD(list, JSON_UUID(NULL, source->id));
+        }
+    }
+}
+
+/* The writers for which the worker's clock waits, in the order of the data. A
+ * pipeline's first source comes last, because it has the checkpoint. */
 static void workers_input_writers(const struct workers *workers,
                                   const struct pipeline *pipeline,
                                   const struct image *image, struct json *input)
 {
     int64_t age_ms = env_now_ms(workers->task.env) - workers->started_ms;
     const struct pipeline *earlier[PIPELINES_MAX];
+    int32_t stages[PIPELINES_MAX] = {0};
+    int32_t count = workers_list_earlier(image, pipeline, earlier);
     struct json list = jsonwrite_array(input, "earlier");
 
-    for (int32_t i = workers_list_earlier(image, pipeline, earlier); i-- > 0;) {
-        for (int32_t j = 0; j < earlier[i]->sources_count; j++) {
-            JSON_ADD(&list,
-                     JSON_OBJECT(NULL, JSON_TEXT("name", earlier[i]->name),
-                                 JSON_TEXT("source", earlier[i]->sources[j])));
+    for (int32_t stage = workers_find_stages(image, earlier, count, stages);
+         stage >= 0; stage--) {
+        for (int32_t i = 0; i < count; i++) {
+            for (int32_t j = earlier[i]->sources_count;
+                 stages[i] == stage && j-- > 0;) {
+                JSON_ADD(&list, JSON_OBJECT(
+                                    NULL, JSON_TEXT("name", earlier[i]->name),
+                                    JSON_TEXT("source", earlier[i]->sources[j]),
+                                    JSON_NUMBER("stage", stage)));
+            }
         }
+    }
+    jsonwrite_end(&list);
+    list = jsonwrite_array(input, "read_ids");
+    workers_add_read_ids(image, pipeline, &list);
+    for (int32_t i = 0; i < count; i++) {
+        workers_add_read_ids(image, earlier[i], &list);
     }
     jsonwrite_end(&list);
     JSON_ADD(input, JSON_NUMBER("reconnect_ms",

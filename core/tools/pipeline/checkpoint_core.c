@@ -7,7 +7,8 @@
 #include <stdio.h>
 
 enum {
-    CHECKPOINT_WORDS_BYTES = 4096, /* all words fit, without their marks */
+    CHECKPOINT_WORDS_BYTES = 4096, /* all fit, without marks and `pending` */
+    CHECKPOINT_PENDING_BYTES = sizeof(" pending=9223372036854775807"),
     CHECKPOINT_MARK_BYTES = sizeof(",9223372036854775807@-2147483648"),
 };
 
@@ -53,6 +54,10 @@ struct str checkpoint_write(const struct checkpoint *checkpoint,
         text = arena_printf(arena, "%s time=%" PRId64, text.ptr,
                             checkpoint->state.time_ms);
     }
+    for (int32_t i = 0; i < checkpoint->outputs_count; i++) {
+        room -= checkpoint->outputs[i].pending_ms > 0 ? CHECKPOINT_PENDING_BYTES
+                                                      : 0;
+    }
     for (int32_t i = 0; i < sources + checkpoint->outputs_count; i++) {
         const struct checkpoint_topic *topic =
             i < sources ? &checkpoint->sources[i]
@@ -64,6 +69,10 @@ struct str checkpoint_write(const struct checkpoint *checkpoint,
                             i < sources && !has_positions
                                 ? ""
                                 : checkpoint_write_marks(topic, &room, arena));
+        if (topic->pending_ms > 0) {
+            text = arena_printf(arena, "%s pending=%" PRId64, text.ptr,
+                                topic->pending_ms);
+        }
     }
     return text;
 }
@@ -139,6 +148,12 @@ static bool checkpoint_read_word(struct str text, struct arena *arena,
         return checkpoint_read_topic(
             text, arena,
             ARRAY_PUSH_LEAN(arena, out->outputs, out->outputs_count));
+    }
+    if (str_eq(name, STR_LIT("pending"))) {
+        return out->outputs_count > 0 &&
+               checkpoint_read_number(
+                   text, 1, INT64_MAX,
+                   &out->outputs[out->outputs_count - 1].pending_ms);
     }
     if (str_eq(name, STR_LIT("time"))) {
         return checkpoint_read_number(text, 0, INT64_MAX, &out->state.time_ms);

@@ -8,6 +8,8 @@
  *   source=ID:COUNT[:MARKS]    one for each source: the next offsets to read
  *   output=ID:COUNT[:MARKS]    one for each target and NAME.dlq: lower bounds
  *                              of their ends
+ *   pending=MS                 after an output: the lowest timestamp that the
+ *                              present timers can write to it
  *
  * ID is a topic's id. MARKS has an OFFSET@EPOCH for each of COUNT partitions,
  * between commas; an unknown mark is empty. Pure. */
@@ -31,6 +33,7 @@ struct checkpoint_topic {
     struct uuid origin;
     int32_t count;
     struct checkpoint_mark *marks; /* NULL: they were left out */
+    int64_t pending_ms;            /* 0: none */
 };
 
 struct checkpoint_state {

@@ -3,7 +3,14 @@
 
 #include "plugin/host/stray_core.h"
 
-enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000, CLOCK_NO_TIMESTAMP = -1 };
+enum {
+    CLOCK_OLD_MS = 60000,
+    CLOCK_QUIET_MS = 2000,
+    /* After that, old records begin a new import. If they did so at once, a
+     * steady trickle could keep the idle partitions from ever being quiet. */
+    CLOCK_IMPORT_GAP_MS = 8000,
+    CLOCK_NO_TIMESTAMP = -1
+};
 
 bool clock_is_old(int64_t time_ms, int64_t wall_ms)
 {
@@ -51,13 +58,13 @@ void clock_hold(struct clock_partition *part,
     }
     /* An earlier fetch may lack the output that was confirmed. */
     if (sent_ms >= writers->latest.confirmed_ms) {
-        part->delivered_ms = writers->latest.delivered_ms;
+        part->writers = writers->latest;
     } else if (sent_ms >= writers->before.confirmed_ms) {
-        part->delivered_ms = writers->before.delivered_ms;
+        part->writers = writers->before;
     }
-    part->is_at_end &= part->delivered_ms != 0;
+    part->is_at_end &= part->writers.delivered_ms != 0;
     part->asked_ms =
-        MIN(part->asked_ms, MAX(part->delivered_ms, part->newest_ms));
+        MIN(part->asked_ms, MAX(part->writers.delivered_ms, part->newest_ms));
 }
 
 static bool clock_is_quiet(const struct clock_partition *part)
@@ -71,13 +78,18 @@ static bool clock_is_quiet(const struct clock_partition *part)
  * records have no timestamps. */
 static int64_t clock_time_of(const struct clock_partition *part)
 {
+    int64_t time_ms = part->asked_ms;
+
     if (part->newest_ms == CLOCK_NO_TIMESTAMP) {
-        return part->asked_ms;
+        return time_ms;
     }
     if (!clock_is_quiet(part)) {
         return part->newest_ms;
     }
-    return part->has_next ? MIN(part->next_ms, part->asked_ms) : part->asked_ms;
+    if (part->writers.pending_ms != 0) {
+        time_ms = MIN(time_ms, MAX(part->writers.pending_ms, part->newest_ms));
+    }
+    return part->has_next ? MIN(part->next_ms, time_ms) : time_ms;
 }
 
 /* Returns whether it has got old records. More may follow, as in an import, and
@@ -110,7 +122,7 @@ int64_t clock_advance(struct clock_partition *partitions, int32_t count,
     bool has_old = false;
 
     for (int32_t i = 0; i < count; i++) {
-        had_old |= wall_ms < partitions[i].quiet_at_ms;
+        had_old |= wall_ms < partitions[i].quiet_at_ms + CLOCK_IMPORT_GAP_MS;
         has_old |= clock_note_arrivals(&partitions[i], wall_ms);
     }
     for (int32_t i = 0; i < count; i++) {

@@ -14,6 +14,14 @@
 
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
+/* The earlier pipelines have processed all input before a wall time. */
+struct clock_progress {
+    int64_t delivered_ms; /* that time; 0: none is known */
+    int64_t pending_ms;   /* the lowest timestamp that their timers may still
+                             write; 0: none */
+    int64_t confirmed_ms; /* since when this is known; monotonic */
+};
+
 struct clock_partition {
     int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */
     bool has_next;     /* a fetched record waits */
@@ -28,13 +36,7 @@ struct clock_partition {
     /* When old records begin to arrive, not all partitions get some at once.
      * So until this time, each counts as having got them. */
     int64_t grouped_until_ms;
-    int64_t delivered_ms; /* of the writers, as known before its last fetch */
-};
-
-/* The earlier pipelines have processed all input before a wall time. */
-struct clock_progress {
-    int64_t delivered_ms; /* that time; 0: none is known */
-    int64_t confirmed_ms; /* since when it is known; monotonic */
+    struct clock_progress writers; /* as known before its last fetch */
 };
 
 /* How far the writers of the sources have delivered their records. */

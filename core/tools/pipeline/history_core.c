@@ -120,7 +120,9 @@ void history_find_ends(const struct history *history,
                        struct checkpoint_topic *output)
 {
     const struct checkpoint *last = history_last(history);
+    const struct checkpoint_topic *old =
+        history_copy_marks(last == NULL ? NULL : last->outputs,
+                           last == NULL ? 0 : last->outputs_count, output);
 
-    (void)history_copy_marks(last == NULL ? NULL : last->outputs,
-                             last == NULL ? 0 : last->outputs_count, output);
+    output->pending_ms = old == NULL ? 0 : old->pending_ms;
 }

@@ -35,7 +35,8 @@ bool history_state_fits(const struct history *history);
 MUST_USE bool history_find_positions(const struct history *history,
                                      const struct history_offset *offsets,
                                      struct checkpoint_topic *source);
-/* Sets the output's marks to those that its logs must still reach. */
+/* Sets the output's marks to those that its logs must still reach, and takes
+ * over its pending time. */
 void history_find_ends(const struct history *history,
                        struct checkpoint_topic *output);
 

@@ -10,6 +10,9 @@ enum {
     MERGER_BATCHES_BYTES = 48 << 20, /* beyond it, batches are taken in parts */
     MERGER_BYTES_MAX = 64 << 20,     /* beyond it, no partition is awaited */
     MERGER_BACKLOG_RECORDS = 1000,   /* a shorter queue is not a backlog */
+    /* A stalled partition must move so far in each wait. One that only keeps
+     * pace with the wall time would never catch up. */
+    MERGER_GAIN_MS = 2 * MERGER_PATIENCE_MS,
 };
 
 /* Of equal times, the earlier source comes first. */
@@ -166,9 +169,12 @@ static bool merger_is_patient(struct merger *merger)
     if (patience->since_ms == 0 ||
         MIN(merger->stall_ms, next_ms) >= patience->awaited_ms ||
         merger->wall_ms < patience->since_ms) {
-        *patience = next_ms > merger->stall_ms
-                        ? (struct merger_patience){next_ms, merger->wall_ms}
-                        : (struct merger_patience){0};
+        *patience =
+            next_ms > merger->stall_ms
+                ? (struct merger_patience){MAX(next_ms, merger->stall_ms +
+                                                            MERGER_GAIN_MS),
+                                           merger->wall_ms}
+                : (struct merger_patience){0};
     }
     return patience->since_ms == 0 ||
            merger->wall_ms - patience->since_ms < MERGER_PATIENCE_MS;

@@ -233,6 +233,22 @@ enum err worker_checkpoint_note_output(struct worker_output *output)
                                   : worker_fail_for_cuts(output->worker, &cuts);
 }
 
+/* Until the script is loaded, the time of the last checkpoint stands. */
+static int64_t worker_pending_ms(const struct worker *worker, int32_t output)
+{
+    int64_t due_ms = worker_next_due_ms(worker);
+    int64_t delay_ms;
+
+    if (due_ms == STORE_NEVER || output >= worker->targets_count) {
+        return 0;
+    }
+    if (worker->processor == NULL) {
+        return worker->outputs[output].ends.pending_ms;
+    }
+    delay_ms = processor_delay_ms(worker->processor, output);
+    return delay_ms == 0 ? 0 : due_ms > delay_ms ? due_ms - delay_ms : 1;
+}
+
 struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
                                   struct arena *arena)
 {
@@ -254,7 +270,9 @@ struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
     for (const struct worker_output *at = worker->outputs;
          at < worker->state_output; at++) {
         if (at->ends.count > 0) {
-            outputs[next.outputs_count++] = at->ends;
+            outputs[next.outputs_count] = at->ends;
+            outputs[next.outputs_count++].pending_ms =
+                worker_pending_ms(worker, (int32_t)(at - worker->outputs));
         }
     }
     return checkpoint_write(&next, is_for_state,

@@ -36,9 +36,12 @@ struct worker_source {
 struct writers {
     struct writers_source *sources; /* of the earlier pipelines */
     int32_t count;
-    int32_t read_count;   /* those that were read to their ends of asked_ms */
-    struct arena arena;   /* of these ends */
-    int64_t asked_ms;     /* the wall time before that; 0: there are none */
+    /* Of the present round. */
+    int32_t noted_count; /* those whose ends are known */
+    int32_t read_count;  /* those that were read to these ends */
+    struct arena arena;  /* of the ends */
+    struct clock_progress round;
+    bool has_logged;      /* that it takes long */
     int64_t next_poll_ms; /* by client_now_ms() */
 };
 

@@ -3,20 +3,26 @@
  *
  * A quiet source follows the wall time. But it is also quiet while an earlier
  * pipeline is paused or behind, and while producers reconnect to a broker that
- * has started. Their records would then be late. */
+ * has started. Their records would then be late. So would those that the timers
+ * of an earlier pipeline write with old timestamps.
+ *
+ * A round follows the data. It notes the ends of the sources of one stage, and
+ * waits until they are read. Only then is the input of the next stage whole. */
 #include "tools/pipeline/worker_private.h"
 
 #include "base/members.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
 
-enum { WRITERS_POLL_MS = 500 };
+enum { WRITERS_POLL_MS = 500, WRITERS_LOG_MS = 30000 };
 
 /* A source of an earlier pipeline. */
 struct writers_source {
+    struct str pipeline;
     struct str name;
     struct member *member; /* of its group, which it never joins */
-    int64_t *ends;         /* at writers.asked_ms */
+    int64_t stage;
+    int64_t *ends; /* of the present round */
     int32_t count;
 };
 
@@ -29,15 +35,20 @@ void worker_writers_open(struct worker *worker)
                                    sizeof(*writers->sources));
     for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
         struct str name = jsontree_member(at, "source")->text;
-        struct str group =
-            arena_printf(&worker->arena, PIPELINE_ID_PREFIX "%.*s",
-                         STR_ARG(jsontree_member(at, "name")->text));
+        struct str pipeline = jsontree_member(at, "name")->text;
+        struct str group = arena_printf(
+            &worker->arena, PIPELINE_ID_PREFIX "%.*s", STR_ARG(pipeline));
 
         writers->sources[writers->count++] = (struct writers_source){
-            .name = name, .member = member_open(worker->client, group, name)};
+            .pipeline = pipeline,
+            .name = name,
+            .member = member_open(worker->client, group, name),
+            .stage = jsontree_number(at, "stage")};
     }
     worker->merger.writers.has_pipelines = writers->count > 0;
-    if (worker_next_due_ms(worker) != STORE_NEVER) {
+    /* A new pipeline need not wait. */
+    if (worker_next_due_ms(worker) != STORE_NEVER ||
+        store_time_ms(worker->state.store) != STORE_NO_TIME) {
         worker->merger.writers.reconnected_ms =
             client_now_ms() + jsontree_number(worker->input, "reconnect_ms");
     }
@@ -66,13 +77,49 @@ static enum err writers_find_ends(struct worker *worker,
     source->count = topic->partitions_count;
     source->ends =
         arena_array(arena, (size_t)source->count, sizeof(*source->ends));
+    /* The stable end may lack a commit whose markers are on their way. */
     return place_find_once(
         worker->client,
         &(struct place_topic){.topic = topic, .offsets = source->ends}, 1,
-        PLACE_STABLE_END, arena, &why);
+        PLACE_END, arena, &why);
 }
 
-static bool writers_has_read(const struct writers_source *source)
+static bool writers_reads(const struct worker *worker, struct uuid topic)
+{
+    char id[UUID_TEXT_BYTES];
+
+    uuid_text(topic, id);
+    for (const struct jsontree *at =
+             jsontree_member(worker->input, "read_ids")->first;
+         at != NULL; at = at->next) {
+        if (str_eq(at->text, str_of(id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* checkpoint: of an earlier pipeline; may be NULL. */
+static void writers_note_timers(struct worker *worker,
+                                const struct checkpoint *checkpoint)
+{
+    struct clock_progress *round = &worker->writers.round;
+
+    for (int32_t i = 0; checkpoint != NULL && i < checkpoint->outputs_count;
+         i++) {
+        const struct checkpoint_topic *output = &checkpoint->outputs[i];
+
+        if (output->pending_ms > 0 && writers_reads(worker, output->id)) {
+            round->pending_ms =
+                round->pending_ms == 0
+                    ? output->pending_ms
+                    : MIN(round->pending_ms, output->pending_ms);
+        }
+    }
+}
+
+static bool writers_has_read(struct worker *worker,
+                             const struct writers_source *source)
 {
     struct arena arena = {0};
     struct member_offset *offsets =
@@ -89,48 +136,77 @@ static bool writers_has_read(const struct writers_source *source)
         has_read = source->ends[i] >= 0 &&
                    MAX(offsets[i].offset, 0) >= source->ends[i];
     }
+    if (has_read) {
+        writers_note_timers(worker,
+                            checkpoint_read(offsets[0].metadata, &arena));
+    }
     arena_reset(&arena);
     return has_read;
 }
 
-/* Notes the ends of their sources. After an error, the next poll tries again.
- */
-static void writers_ask(struct worker *worker)
+/* Notes the ends of the next stage's sources. After an error, the next poll
+ * tries again. */
+static bool writers_begin_stage(struct worker *worker)
 {
     struct writers *writers = &worker->writers;
-    int64_t wall_ms = worker->merger.wall_ms;
-    enum err err = ERR_NONE;
+    int32_t at = writers->read_count;
+    int64_t stage = writers->sources[at].stage;
 
-    arena_reset(&writers->arena);
-    for (int32_t i = 0; !err && i < writers->count; i++) {
-        err = writers_find_ends(worker, &writers->sources[i]);
+    if (at == 0) {
+        writers->round =
+            (struct clock_progress){.delivered_ms = worker->merger.wall_ms};
     }
-    writers->asked_ms = err ? 0 : wall_ms;
-    writers->read_count = 0;
+    arena_reset(&writers->arena);
+    for (; at < writers->count && writers->sources[at].stage == stage; at++) {
+        if (writers_find_ends(worker, &writers->sources[at])) {
+            return false;
+        }
+    }
+    writers->noted_count = at;
+    return true;
+}
+
+static void writers_log_wait(struct worker *worker)
+{
+    struct writers *writers = &worker->writers;
+    struct why text;
+
+    if (writers->has_logged ||
+        worker->merger.wall_ms - writers->round.delivered_ms < WRITERS_LOG_MS) {
+        return;
+    }
+    writers->has_logged = true;
+    (void)why_set(
+        &text, ERR_NONE,
+        "its results wait for the earlier pipeline \"%.*s\", which is "
+        "paused, failing or behind; see `tidemark pipeline list`",
+        STR_ARG(writers->sources[writers->read_count].pipeline));
+    worker_report_log(NULL, TRACE_INFO, str_of(text.text));
 }
 
 void worker_writers_poll(struct worker *worker)
 {
     struct writers *writers = &worker->writers;
+    struct clock_writers *known = &worker->merger.writers;
 
     if (writers->count == 0 || worker_next_due_ms(worker) == STORE_NEVER ||
         client_now_ms() < writers->next_poll_ms) {
         return;
     }
-    if (writers->asked_ms == 0) {
-        writers_ask(worker);
-    }
-    while (writers->asked_ms != 0 && writers->read_count < writers->count &&
-           writers_has_read(&writers->sources[writers->read_count])) {
+    while (writers->read_count < writers->count &&
+           (writers->read_count < writers->noted_count ||
+            writers_begin_stage(worker)) &&
+           writers_has_read(worker, &writers->sources[writers->read_count])) {
         writers->read_count++;
     }
     if (writers->read_count == writers->count) {
-        struct clock_writers *known = &worker->merger.writers;
-
         known->before = known->latest;
-        known->latest =
-            (struct clock_progress){writers->asked_ms, client_now_ms()};
-        writers->asked_ms = 0;
+        known->latest = writers->round;
+        known->latest.confirmed_ms = client_now_ms();
+        writers->read_count = writers->noted_count = 0;
+        writers->has_logged = false;
+    } else {
+        writers_log_wait(worker);
     }
     writers->next_poll_ms = client_now_ms() + WRITERS_POLL_MS;
 }

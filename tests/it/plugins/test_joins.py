@@ -175,8 +175,69 @@ def test_a_window_waits_for_a_paused_pipeline_before_it(op):
     op.send("b", record)
     op.status(records=1)
     time.sleep(4.5)  # the window would be due
+    op.apply(config % "false" + " pipelines.second.paused = true")
+    op.status("first", lag=0)
+    time.sleep(1.5)  # a timer would have run
     op.apply(config % "false")
     assert json.loads(op.values("out", 1)[0])["count"] == 2
+
+
+def wait_for_total(op, total):
+    def has_all():
+        return sum(json.loads(v)["sum"] for v in op.values("e")) == total
+
+    until(has_all)
+
+
+CHAIN = TOPICS + """topics.c, topics.d, topics.e = {}, {}, {}
+  pipelines = { p = { from = { 'a', 'b' }, to = { 'out', 'alone' }, processor =
+      { 'join', within = '%s', grace = '1s', unmatched = 'alone' } },
+    copy = { from = 'alone', to = 'c' },
+    short = { from = 'c', to = 'd',
+      processor = { 'window', size = '1s', grace = '1s' } },
+    long = { from = 'd', to = 'e',
+      processor = { 'window', size = '2s', grace = '0s', sum = 'count' } } }
+  """
+
+
+def test_windows_wait_for_the_timers_of_earlier_pipelines(op):
+    op.apply(CHAIN % "2s")
+    for name in ("p", "copy", "short", "long"):
+        op.status(name, state="running")
+    for _ in range(10):
+        op.send("a", {"key": "k", "value": "1", "timestamp": now_ms()})
+        time.sleep(0.3)
+    wait_for_total(op, 10)
+
+
+def test_a_restarted_join_still_holds_back_the_windows_behind_it(op):
+    op.apply(CHAIN % "1h")
+    op.send("a", {"key": "k", "value": "1", "timestamp": now_ms()})
+    op.status(records=1, lag=0)
+    op.apply(CHAIN % "1h" + "pipelines.p.memory = '32MiB'")
+    op.status(state="running")
+    op.send("c", at(0), {"value": "1", "timestamp": now_ms()})
+    op.status("short", records=2, state_keys=1)
+    time.sleep(4)  # the second window would be due
+    assert len(op.values("d")) == 1
+
+
+def test_the_timers_of_a_join_do_not_hold_back_a_window_on_its_pairs(op):
+    op.apply(CHAIN % "1h" + "pipelines.copy.from = 'out'")
+    for topic in "ab":
+        op.send(topic, {"key": "k", "value": "1", "timestamp": now_ms()})
+    wait_for_total(op, 1)
+
+
+@pytest.mark.parametrize("line", ["env.delays.other = 5", "env.delays.out = 0",
+                                  "env.delays[1] = 5", "env.delays.out = '1s'"])
+def test_a_wrong_delay_is_refused(tmp_path, line):
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/own.lua").write_text(f"""return {{ api = 2,
+      on_record = function() end, init = function(_, env) {line} end }}""")
+    (tmp_path / "config.lua").write_text(pipeline("'own'"))
+    assert "env.delays takes a target" in Operator(tmp_path, tmp_path).run(
+        "config", "check", code=1)
 
 
 def test_windows_close_behind_a_busy_pipeline_beside_a_quiet_source(op):
@@ -215,9 +276,10 @@ def test_the_plan_warns_of_history_out_of_order_and_of_dead_letters(op):
     assert re.search('1 of the last 6 .* dead letters.* has no "id"', plan)
 
 
-@pytest.mark.parametrize("alias, call", [("late = tm.state.is_late", "late"),
-                                         ("s = tm.state", "s.is_late")])
-def test_a_script_may_ask_for_lateness_through_a_variable(op, alias, call):
+@pytest.mark.parametrize("alias, call, words", [
+    ("late = tm.state.is_late", "late", "1 of the last 5 records follow"),
+    ("s = tm.state", "s.is_late", "is_late needs its full name")])
+def test_a_script_asks_for_lateness_by_the_full_name(op, alias, call, words):
     op.apply(TOPICS)
     op.send("a", *(at(ms) for ms in (9000, 0, *[9000] * 3)))
     (op.path / "plugins").mkdir(exist_ok=True)
@@ -225,7 +287,7 @@ def test_a_script_may_ask_for_lateness_through_a_variable(op, alias, call):
       return {{ api = 2, needs = {{ "state" }},
         on_record = function(record) {call}(record.timestamp + 1) end }}""")
     (op.path / "config.lua").write_text(pipeline("'own'", "'a'"))
-    assert "1 of the last 5 records follow" in op.run("plan", code=2)
+    assert words in op.run("plan", code=2)
 
 
 def test_the_plan_passes_the_stray_timestamps_that_the_clock_passes(op):
@@ -411,6 +473,14 @@ def test_large_records_are_joined_and_unmatched(op):
                       targets="{ 'out', 'alone' }"))
     assert len(op.values("out", 1)[0]) > 1_010_000
     assert op.values("alone", 1) == ["x" * 600_000]
+
+
+def test_many_unmatched_records_of_one_moment_leave_in_steps(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(0, "x" * 100_000) for _ in range(200)))
+    op.apply(pipeline("{ 'join', unmatched = 'alone' }",
+                      targets="{ 'out', 'alone' }"))
+    op.status(state="running", emitted=200, state_keys=0)
 
 
 def test_several_sources_wait_for_the_upgrade(tmp_path, start_broker):

@@ -196,6 +196,17 @@ def test_the_pairs_of_a_join_need_a_mask_with_the_name_of_the_source(shop):
     assert '"card":"***"' in shop.run("consume", "out", "--count", 1)
 
 
+def test_a_join_of_two_views_needs_a_mask_for_each(shop):
+    config = EXEMPT + """
+      views.x, views.y = { from = 'orders' }, { from = 'orders' }
+      topics.out.serializers = { { 'redact', mask = { %s }, on = 'fetch' } }
+      pipelines.p = { from = { 'x', 'y' }, to = 'out', processor = 'join' }
+      allow 'out'"""
+    for mask in "'x.card'", "'y.card'":
+        assert announcements(shop.declare(config % mask).plan())
+    assert not announcements(shop.declare(config % "'x.card', 'y.card'").plan())
+
+
 def test_roles_denials_and_the_mode_open_paths_too(shop):
     shop.declare(EXEMPT + COPY + "allow('out', 'Role:bi')").apply()
     path = "orders -> pipeline p -> out"

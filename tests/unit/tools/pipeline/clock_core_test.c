@@ -157,11 +157,29 @@ static void a_quiet_partition_waits_for_its_writers(void **state)
     assert_int_equal(time_after_fetch(&writers, 10), WALL_MS);
     writers.has_pipelines = true;
     assert_int_equal(time_after_fetch(&writers, 10), 5);
-    writers.before = (struct clock_progress){700, 20};
-    writers.latest = (struct clock_progress){800, 30};
+    writers.before = (struct clock_progress){700, 0, 20};
+    writers.latest = (struct clock_progress){800, 0, 30};
     assert_int_equal(time_after_fetch(&writers, 19), 5);
     assert_int_equal(time_after_fetch(&writers, 29), 700);
     assert_int_equal(time_after_fetch(&writers, 30), 800);
+    writers.latest.pending_ms = 60;
+    assert_int_equal(time_after_fetch(&writers, 30), 60);
+}
+
+static void a_trickle_of_old_records_does_not_hold_idle_partitions(void **state)
+{
+    struct clock_partition parts[] = {
+        {.newest_ms = 5, .is_at_end = true},
+        {.newest_ms = CLOCK_HELD, .is_at_end = true}};
+
+    (void)state;
+    for (int64_t ms = 0; ms < 20000; ms += 2200) {
+        parts[0].asked_ms = parts[1].asked_ms = WALL_MS + ms;
+        parts[0].newest_ms++;
+        parts[0].end++;
+        assert_true(clock_advance(parts, 2, WALL_MS + ms) ==
+                    (ms == 0 ? CLOCK_HELD : parts[0].newest_ms));
+    }
 }
 
 int main(void)
@@ -178,6 +196,8 @@ int main(void)
         cmocka_unit_test(an_import_holds_its_empty_partitions_at_first),
         cmocka_unit_test(a_first_record_without_a_timestamp_holds_a_backlog),
         cmocka_unit_test(a_quiet_partition_waits_for_its_writers),
+        cmocka_unit_test(
+            a_trickle_of_old_records_does_not_hold_idle_partitions),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,7 @@
 #define SOURCE "sourceAAAAAAAAAAAAAAAA"
 #define TARGET "targetAAAAAAAAAAAAAAAA"
 #define OTHER  "otherAAAAAAAAAAAAAAAAA"
-#define OUTPUT " output=" TARGET ":2:,7@3"
+#define OUTPUT " output=" TARGET ":2:,7@3 pending=70"
 #define FOURTH "checkpoint=4 state=" STATE ":1:44 source=" SOURCE ":2"
 #define FIFTH  "checkpoint=5 state=" STATE ":2:55 source=" SOURCE ":2"
 #define WHOLE  FIFTH ":50@1,51@2" OUTPUT
@@ -44,8 +44,10 @@ static struct history healthy(void)
 static struct checkpoint_topic topic_of(const char *id, const char *origin)
 {
     return (struct checkpoint_topic){
-        id_of(id), id_of(origin), 3,
-        arena_array(&arena, 3, sizeof(struct checkpoint_mark))};
+        .id = id_of(id),
+        .origin = id_of(origin),
+        .count = 3,
+        .marks = arena_array(&arena, 3, sizeof(struct checkpoint_mark))};
 }
 
 static const char *marks_of(struct checkpoint_topic topic)
@@ -67,6 +69,8 @@ static const char *start(const struct history *h, struct checkpoint_topic topic,
 static const char *ends(const struct history *h, struct checkpoint_topic topic)
 {
     history_find_ends(h, &topic);
+    assert_true(topic.pending_ms == 70 || topic.marks[1].offset < 0);
+    topic.pending_ms = 0;
     return marks_of(topic);
 }
 
@@ -179,6 +183,10 @@ static void marks_that_do_not_fit_are_left_out(void **state)
     assert_true(text.len <= 8192);
     assert_non_null(parsed(text.ptr)->outputs[0].marks);
     assert_null(parsed(text.ptr)->outputs[PIPELINE_TARGETS_MAX].marks);
+    for (size_t i = 8; i < ARRAY_COUNT(topics); i++) {
+        topics[i].pending_ms = INT64_MAX;
+    }
+    assert_true(checkpoint_write(&wide, false, 8192, &arena).len <= 8192);
 }
 
 static void a_damaged_text_is_refused_or_can_be_written_again(void **state)

@@ -102,7 +102,7 @@ static void pair_init_stalled(struct pair *pair, int64_t time_ms)
     pair->parts[0].stable_end = FAR;
     pair->parts[1].high_watermark = FAR;
     answer(pair, 0, time_ms, 1);
-    answer(pair, 0, time_ms + 500, 2000);
+    answer(pair, 0, time_ms + 50000, 2000);
     answer(pair, 1, 0, 0);
 }
 
@@ -131,12 +131,34 @@ static void a_backlog_waits_while_a_stalled_partition_catches_up(void **state)
     merger_fini(&pair.merger);
 }
 
+static void a_partition_with_a_slow_clock_is_not_awaited_again(void **state)
+{
+    struct pair pair;
+
+    (void)state;
+    pair_init(&pair);
+    pair.parts[0].stable_end = FAR;
+    pair.parts[1].high_watermark = FAR;
+    for (int64_t ms = 0; ms < 200000; ms += 100) {
+        answer(&pair, 0, 100 + ms, 1);
+    }
+    for (int64_t ms = 0; ms <= MERGER_PATIENCE_MS; ms += 1000) {
+        answer(&pair, 1, ms, 1);
+        while (step(&pair, ms, false) != WAITS) {
+            /* as far as it goes */
+        }
+        assert_true((pair.inputs[0].queue.count > 1900) ==
+                    (ms < MERGER_PATIENCE_MS));
+    }
+    merger_fini(&pair.merger);
+}
+
 static void recent_records_wait_only_while_the_state_is_large(void **state)
 {
     struct pair pair;
 
     (void)state;
-    pair_init_stalled(&pair, WALL_MS - 1000);
+    pair_init_stalled(&pair, WALL_MS - 55000);
     assert_int_equal(step(&pair, 0, true), WAITS);
     assert_int_equal(step(&pair, 0, false), 0);
     merger_fini(&pair.merger);
@@ -148,6 +170,7 @@ int main(void)
         cmocka_unit_test(the_oldest_record_comes_first),
         cmocka_unit_test(a_partition_that_cannot_be_read_is_given_up),
         cmocka_unit_test(a_backlog_waits_while_a_stalled_partition_catches_up),
+        cmocka_unit_test(a_partition_with_a_slow_clock_is_not_awaited_again),
         cmocka_unit_test(recent_records_wait_only_while_the_state_is_large),
     };
 
