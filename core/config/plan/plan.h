@@ -171,7 +171,8 @@ struct plan_run {
     struct str error;  /* the first; null: none */
     bool has_warned;   /* of that error */
     bool lacks_state;
-    bool lacks_rows; /* of a lookup */
+    bool lacks_rows;   /* of a lookup */
+    bool lacks_timers; /* the time has run out */
 };
 
 struct plan_pipeline {

@@ -186,7 +186,8 @@ static void json_run(struct json *object, const struct plan_run *run,
                  JSON_NUMBER("undecided", run->undecided),
                  JSON_TEXT("error", run->error),
                  JSON_BOOL("empty_state", run->lacks_state),
-                 JSON_BOOL("partial_lookups", run->lacks_rows));
+                 JSON_BOOL("partial_lookups", run->lacks_rows),
+                 JSON_BOOL("partial_timers", run->lacks_timers));
     } else {
         JSON_ADD(&trial, JSON_TEXT("not_tried", run->unknown));
     }

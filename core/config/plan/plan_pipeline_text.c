@@ -89,10 +89,11 @@ static struct str plan_run_text(const struct plan_run *run,
         return arena_printf(arena, "not tried: %s",
                             value_escape(arena, run->unknown).ptr);
     }
-    text = arena_printf(arena, "tried on the last %d record%s%s%s",
+    text = arena_printf(arena, "tried on the last %d record%s%s%s%s",
                         run->records, run->records == 1 ? "" : "s",
                         run->lacks_state ? ", from an empty state" : "",
-                        run->lacks_rows ? ", with incomplete lookups" : "");
+                        run->lacks_rows ? ", with incomplete lookups" : "",
+                        run->lacks_timers ? ", with only some timers" : "");
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         text = arena_printf(arena, "%s%s %" PRId64 " to %s", text.ptr,
                             i == 0 ? ":" : ",", run->emitted[i],

@@ -305,6 +305,8 @@ static void probe_run_timers(struct probe *probe)
         }
         arena_reset(&arena);
     }
+    probe->out->lacks_timers = goes_on && watchdog_cpu_ns() >= end_ns &&
+                               store_first_due(probe->state, &due);
 }
 
 static bool probe_take_row(struct look_feed *feed,

@@ -40,6 +40,19 @@ static void traceback_name_null(lua_State *lua)
     }
 }
 
+/* Lua names no line if a C function fails at an operation, as the iterator of
+ * ipairs(nil) does. */
+static void traceback_add_line(lua_State *lua)
+{
+    static const char start[] = "attempt to ";
+
+    if (strncmp(lua_tostring(lua, -1), start, sizeof(start) - 1) == 0) {
+        luaL_where(lua, 2);
+        lua_insert(lua, -2);
+        lua_concat(lua, 2);
+    }
+}
+
 void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry)
 {
     bool is_in_library = false;
@@ -50,6 +63,7 @@ void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry)
         return;
     }
     traceback_name_null(lua);
+    traceback_add_line(lua);
     for (int level = 1;
          level < TRACEBACK_LEVELS_MAX && lua_getstack(lua, level, &at);
          level++) {

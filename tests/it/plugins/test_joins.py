@@ -526,6 +526,17 @@ def test_the_plan_tries_a_join_on_both_sources(op):
     assert "warning" not in plan
 
 
+def test_the_plan_says_that_it_has_run_only_some_timers(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i, key=str(i)) for i in range(2000)))
+    (op.path / "plugins").mkdir(exist_ok=True)
+    (op.path / "plugins/own.lua").write_text("""return { api = 2,
+      needs = { "state" }, on_due = function() for _ = 1, 300000 do end end,
+      on_record = function(r) tm.state.set(r.key, 1, r.timestamp) end }""")
+    (op.path / "config.lua").write_text(pipeline("'own'", "'a'"))
+    assert "with only some timers" in op.run("plan", code=2)
+
+
 def test_a_large_first_source_leaves_the_trial_room_for_the_second(op):
     op.apply(TOPICS)
     op.send("a", *(at(i, "x" * 100_000, f"k{i}") for i in range(200)))
