@@ -90,12 +90,12 @@
 ---@field node_id integer
 ---Counts the changes of plugin and options.
 ---@field generation integer
----A pipeline's `from`; nil without a pipeline.
+---A pipeline's `from`; nil in checks without it.
 ---@field sources string[]?
----A pipeline's `to`; nil without a pipeline.
+---A pipeline's `to`; nil in checks without it.
 ---@field targets string[]?
 ---For init() to fill: by how many ms on_due's output to a target is old.
----@field delays table<string, integer>?
+---@field delays table<string, integer>
 ---True in `plugin check` without any options.
 ---@field check boolean?
 

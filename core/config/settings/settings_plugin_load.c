@@ -390,6 +390,28 @@ static void load_check_secrets(struct plugin_taken *p)
     }
 }
 
+/* The brokers check a processor without the topics of its pipeline. */
+static void load_check_without_topics(struct plugin_taken *p,
+                                      struct plugin_spec spec)
+{
+    struct plugin_program *program = NULL;
+    struct why why;
+
+    if (spec.pipeline.targets_count == 0) {
+        return;
+    }
+    spec.pipeline = (struct plugin_topics){0};
+    spec.complaints = NULL;
+    if (plugin_program_new(&spec, &program, &why) != ERR_NONE) {
+        p->is_wrong = true;
+        complaint_add(&p->work->complaints, p->plugin->place, p->given->path,
+                      "%s; the brokers also check a processor without its "
+                      "pipeline, so write `if env.targets then ... end`",
+                      why.text);
+    }
+    plugin_program_unref(program);
+}
+
 /* Loads it with the partitions that the topic will have. is_new: no other topic
  * has had this source, so its lines are reviewed. */
 static void load_try(struct plugin_taken *p, bool is_new)
@@ -410,6 +432,7 @@ static void load_try(struct plugin_taken *p, bool is_new)
         load_check_place(p, plugin_program_manifest(program));
         load_check_durations(p, plugin_program_manifest(program));
         load_check_secrets(p);
+        load_check_without_topics(p, spec);
         /* Only the broker can load a plugin with its real secrets. */
         if (!p->is_wrong && p->work->input->sender != NULL &&
             settings_allow_secrets(NULL, p->out->spec.options, NULL) ==

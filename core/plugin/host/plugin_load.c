@@ -283,10 +283,8 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
                    spec->pipeline.sources_count);
     load_set_names(lua, "targets", spec->pipeline.targets,
                    spec->pipeline.targets_count);
-    if (spec->pipeline.targets_count > 0) {
-        lua_newtable(lua);
-        lua_setfield(lua, -2, "delays");
-    }
+    lua_newtable(lua);
+    lua_setfield(lua, -2, "delays");
     lua_pushinteger(lua, spec->partitions);
     lua_setfield(lua, -2, "partitions");
     lua_pushinteger(lua, spec->node_id);
@@ -356,13 +354,14 @@ static void load_read_delays(lua_State *lua, const struct plugin_spec *spec)
                !str_eq(topics->targets[at], tm_check_str(lua, -2))) {
             at++;
         }
-        if (at == topics->targets_count || lua_tointeger(lua, -1) <= 0) {
+        if (at == topics->targets_count || !lua_isinteger(lua, -1) ||
+            lua_tointeger(lua, -1) < 0) {
             luaL_error(lua,
                        "%s: env.delays takes a target and its milliseconds, "
-                       "such as env.delays[env.targets[1]] = 60000",
+                       "such as env.delays.totals = 60000",
                        spec->files[0].name.ptr);
         }
-        plugin->delays_ms[at] = lua_tointeger(lua, -1);
+        plugin->delays_ms[at] = MAX(lua_tointeger(lua, -1), 1);
     }
 }
 

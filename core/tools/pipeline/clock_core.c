@@ -49,11 +49,41 @@ void clock_judge_next(struct clock_partition *part, const int64_t *times,
     }
 }
 
-void clock_hold(struct clock_partition *part,
-                const struct clock_writers *writers, int64_t sent_ms)
+/* A confirmed time holds for the records behind the partition's present end. */
+static void clock_move_safe(struct clock_partition *part, int64_t offset)
 {
-    part->is_at_end &= sent_ms >= writers->reconnected_ms;
+    const struct clock_progress *known = &part->writers;
+    int64_t time_ms = known->pending_ms == 0
+                          ? known->delivered_ms
+                          : MIN(known->delivered_ms, known->pending_ms);
+
+    if (offset >= part->end) {
+        part->safe_ms = time_ms;
+        part->awaited_ms = 0;
+        return;
+    }
+    if (part->awaited_ms != 0 && offset >= part->awaited_end) {
+        part->safe_ms = part->awaited_ms;
+        part->awaited_ms = 0;
+    }
+    if (part->awaited_ms == 0) {
+        part->awaited_ms = time_ms;
+        part->awaited_end = part->end;
+    }
+    part->safe_ms = MIN(part->safe_ms, time_ms);
+}
+
+void clock_hold(struct clock_partition *part,
+                const struct clock_writers *writers, int64_t sent_ms,
+                int64_t offset)
+{
+    if (sent_ms < writers->reconnected_ms) {
+        part->is_at_end = false;
+        part->safe_ms = CLOCK_HELD;
+        return;
+    }
     if (!writers->has_pipelines) {
+        part->safe_ms = INT64_MAX;
         return;
     }
     /* An earlier fetch may lack the output that was confirmed. */
@@ -65,6 +95,17 @@ void clock_hold(struct clock_partition *part,
     part->is_at_end &= part->writers.delivered_ms != 0;
     part->asked_ms =
         MIN(part->asked_ms, MAX(part->writers.delivered_ms, part->newest_ms));
+    clock_move_safe(part, offset);
+}
+
+int64_t clock_find_safe(const struct clock_partition *partitions, int32_t count)
+{
+    int64_t time_ms = INT64_MAX;
+
+    for (int32_t i = 0; i < count; i++) {
+        time_ms = MIN(time_ms, partitions[i].safe_ms);
+    }
+    return time_ms;
 }
 
 static bool clock_is_quiet(const struct clock_partition *part)

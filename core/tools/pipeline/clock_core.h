@@ -6,7 +6,10 @@
  *
  * Old records that keep arriving count as a backlog too, although the worker
  * keeps up with them. They come from an import, or from the backlog of an
- * earlier pipeline. Pure. */
+ * earlier pipeline.
+ *
+ * Earlier pipelines write out of order, so their timestamps prove little. The
+ * safe time is the one that they have confirmed. Pure. */
 #ifndef PIPELINE_CLOCK_CORE_H
 #define PIPELINE_CLOCK_CORE_H
 
@@ -37,6 +40,10 @@ struct clock_partition {
      * So until this time, each counts as having got them. */
     int64_t grouped_until_ms;
     struct clock_progress writers; /* as known before its last fetch */
+    int64_t safe_ms;               /* see clock_find_safe() */
+    /* The next safe time, and the offset from which it holds. 0: none. */
+    int64_t awaited_ms;
+    int64_t awaited_end;
 };
 
 /* How far the writers of the sources have delivered their records. */
@@ -53,13 +60,18 @@ struct clock_writers {
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
                       size_t count, bool is_ordered, int64_t wall_ms);
 /* After a fetch: keeps the partition from passing its writers.
- * sent_ms: the monotonic time before that fetch. */
+ * sent_ms: the monotonic time before that fetch. offset: of its next record. */
 void clock_hold(struct clock_partition *part,
-                const struct clock_writers *writers, int64_t sent_ms);
+                const struct clock_writers *writers, int64_t sent_ms,
+                int64_t offset);
 
 /* Returns the time. */
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms);
+/* The time before which the writers have delivered all, and all is handled.
+ * INT64_MAX: no writer is awaited. Zero or less: nothing is safe. */
+int64_t clock_find_safe(const struct clock_partition *partitions,
+                        int32_t count);
 /* The time of the slowest partition that has no record to read, but waits for a
  * transaction or for more old records. INT64_MAX: there is none. */
 int64_t clock_find_stall(const struct clock_partition *partitions,

@@ -146,13 +146,16 @@ void merger_note_fetch(struct merger *merger, int64_t now_ms)
     merger->fetched_ms = now_ms;
     for (int32_t i = 0; i < merger->count; i++) {
         const struct receiver_partition *part = merger->inputs[i].fetched;
+        const struct prefetched *next =
+            prefetch_first(&merger->inputs[i].queue);
         struct clock_partition *clock = &merger->clocks[i];
 
         clock->is_at_end =
             part->asked_ms != 0 && part->position >= part->high_watermark;
         clock->end = part->high_watermark;
         clock->asked_ms = merger->wall_ms - (now_ms - part->asked_ms);
-        clock_hold(clock, &merger->writers, part->asked_ms);
+        clock_hold(clock, &merger->writers, part->asked_ms,
+                   next == NULL ? part->position : next->offset);
         merger_note_wait(merger, &merger->inputs[i]);
         merger_place(merger, &merger->inputs[i]);
     }

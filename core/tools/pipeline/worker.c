@@ -142,14 +142,18 @@ static enum err worker_fetch(struct worker *worker)
     return worker_update_lookups(worker);
 }
 
+/* Timers wait for the safe time, unless the state would not fit. */
 static enum err worker_run_timers(struct worker *worker)
 {
     int64_t clock_ms = worker_merge_advance(worker);
+    int64_t safe_ms =
+        clock_find_safe(worker->merger.clocks, worker->merger.count);
     size_t left = store_count(worker->state.store) + WORKER_CHAINED_TIMERS;
     enum err err = ERR_NONE;
 
     for (; !err && left > 0 && !worker_is_stopping &&
-           worker_next_due_ms(worker) <= clock_ms;
+           worker_next_due_ms(worker) <= clock_ms &&
+           (worker_next_due_ms(worker) <= safe_ms || worker_is_tight(worker));
          left--) {
         err = worker_script_due(worker);
         err = err ? err : worker_limit_transaction(worker);
@@ -177,12 +181,11 @@ static enum err worker_turn(struct worker *worker)
 {
     enum err err;
 
-    worker_writers_poll(worker);
     err = worker_fetch(worker);
     /* Timers come first, because a record may need the room that they free. */
     while (!err && !worker_is_stopping) {
         err = worker_run_timers(worker);
-        worker_merge_begin_round(worker);
+        merger_begin_round(&worker->merger, worker_is_tight(worker));
         if (err || merger_next(&worker->merger) == NULL) {
             break;
         }
@@ -191,6 +194,7 @@ static enum err worker_turn(struct worker *worker)
     if (err) {
         return err;
     }
+    worker_writers_poll(worker);
     if (!worker->has_passed && worker_is_past_suspect(worker)) {
         return worker_pass(worker);
     }

@@ -249,6 +249,15 @@ static int64_t worker_pending_ms(const struct worker *worker, int32_t output)
     return delay_ms == 0 ? 0 : due_ms > delay_ms ? due_ms - delay_ms : 1;
 }
 
+void worker_checkpoint_note_script(struct worker *worker)
+{
+    for (int32_t i = 0; worker->has_checkpoints && i < worker->targets_count;
+         i++) {
+        worker->needs_checkpoint |=
+            worker_pending_ms(worker, i) != worker->outputs[i].ends.pending_ms;
+    }
+}
+
 struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
                                   struct arena *arena)
 {

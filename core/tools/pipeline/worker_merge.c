@@ -92,12 +92,11 @@ int64_t worker_merge_advance(struct worker *worker)
                          worker_read_wall_ms(worker));
 }
 
-void worker_merge_begin_round(struct worker *worker)
+bool worker_is_tight(const struct worker *worker)
 {
-    merger_begin_round(&worker->merger,
-                       worker_next_due_ms(worker) != STORE_NEVER &&
-                           store_bytes(worker->state.store) >
-                               worker_state_room_bytes(worker) / 2);
+    return worker_next_due_ms(worker) != STORE_NEVER &&
+           store_bytes(worker->state.store) >
+               worker_state_room_bytes(worker) / 2;
 }
 
 struct checkpoint_mark worker_position_of(const struct merger_input *input)

@@ -41,7 +41,9 @@ struct writers {
     int32_t read_count;  /* those that were read to these ends */
     struct arena arena;  /* of the ends */
     struct clock_progress round;
-    bool has_logged;      /* that it takes long */
+    struct str holder;    /* the pipeline with the last lowest pending time */
+    int64_t held_ms;      /* since when a timer is overdue; 0: none is */
+    bool has_logged;      /* that this takes long */
     int64_t next_poll_ms; /* by client_now_ms() */
 };
 
@@ -192,6 +194,8 @@ MUST_USE enum err worker_checkpoint_check(struct worker *worker);
 MUST_USE enum err worker_check_forced(struct worker *worker);
 /* After a flush: moves the output's marks. Fails if earlier output is lost. */
 MUST_USE enum err worker_checkpoint_note_output(struct worker_output *output);
+/* After the script is loaded: asks for a checkpoint if its delays are new. */
+void worker_checkpoint_note_script(struct worker *worker);
 /* The present checkpoint, for NAME.state or for the metadata of an offset. */
 struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
                                   struct arena *arena);
@@ -213,7 +217,8 @@ int worker_merge_prepare_fetch(struct worker *worker);
 void worker_merge_note_fetch(struct worker *worker);
 /* Returns the time up to which entries are due. */
 int64_t worker_merge_advance(struct worker *worker);
-void worker_merge_begin_round(struct worker *worker);
+/* Whether timers must free room in the state. */
+bool worker_is_tight(const struct worker *worker);
 /* The next record to handle. A commit covers all records before it. */
 struct checkpoint_mark worker_position_of(const struct merger_input *input);
 /* STORE_NEVER if no entry has a time. */
@@ -222,7 +227,7 @@ int64_t worker_next_due_ms(const struct worker *worker);
 /* worker_writers.c: after the state is restored. */
 void worker_writers_open(struct worker *worker);
 void worker_writers_close(struct worker *worker);
-/* Before a fetch: asks how far the earlier pipelines are, if that is due. */
+/* Between fetches: asks how far the earlier pipelines are, if that is due. */
 void worker_writers_poll(struct worker *worker);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */

@@ -166,6 +166,7 @@ enum err worker_start(struct worker *worker)
     err = err ? err : worker_script_open(worker);
     err = err ? err : worker_read_lookups(worker);
     if (!err) {
+        worker_checkpoint_note_script(worker);
         worker_writers_open(worker);
         worker_report_counters(worker);
         worker_report_event("restored");

@@ -99,8 +99,8 @@ static bool writers_reads(const struct worker *worker, struct uuid topic)
     return false;
 }
 
-/* checkpoint: of an earlier pipeline; may be NULL. */
-static void writers_note_timers(struct worker *worker,
+/* checkpoint: of that pipeline; may be NULL. */
+static void writers_note_timers(struct worker *worker, struct str pipeline,
                                 const struct checkpoint *checkpoint)
 {
     struct clock_progress *round = &worker->writers.round;
@@ -109,11 +109,11 @@ static void writers_note_timers(struct worker *worker,
          i++) {
         const struct checkpoint_topic *output = &checkpoint->outputs[i];
 
-        if (output->pending_ms > 0 && writers_reads(worker, output->id)) {
-            round->pending_ms =
-                round->pending_ms == 0
-                    ? output->pending_ms
-                    : MIN(round->pending_ms, output->pending_ms);
+        if (output->pending_ms > 0 && writers_reads(worker, output->id) &&
+            (round->pending_ms == 0 ||
+             output->pending_ms < round->pending_ms)) {
+            round->pending_ms = output->pending_ms;
+            worker->writers.holder = pipeline;
         }
     }
 }
@@ -137,7 +137,7 @@ static bool writers_has_read(struct worker *worker,
                    MAX(offsets[i].offset, 0) >= source->ends[i];
     }
     if (has_read) {
-        writers_note_timers(worker,
+        writers_note_timers(worker, source->pipeline,
                             checkpoint_read(offsets[0].metadata, &arena));
     }
     arena_reset(&arena);
@@ -166,22 +166,32 @@ static bool writers_begin_stage(struct worker *worker)
     return true;
 }
 
+/* Says once for whom an overdue timer has waited long. */
 static void writers_log_wait(struct worker *worker)
 {
     struct writers *writers = &worker->writers;
+    const struct clock_progress *known = &worker->merger.writers.latest;
+    int64_t wall_ms = worker->merger.wall_ms;
+    int64_t due_ms = worker_next_due_ms(worker);
+    bool is_pending = known->pending_ms != 0 && known->pending_ms < due_ms;
     struct why text;
 
-    if (writers->has_logged ||
-        worker->merger.wall_ms - writers->round.delivered_ms < WRITERS_LOG_MS) {
-        return;
+    if (due_ms > wall_ms || (!is_pending && known->delivered_ms >= due_ms)) {
+        writers->held_ms = 0;
+    } else if (writers->held_ms == 0) {
+        writers->held_ms = wall_ms;
+    } else if (!writers->has_logged &&
+               wall_ms - writers->held_ms >= WRITERS_LOG_MS) {
+        writers->has_logged = true;
+        (void)why_set(
+            &text, ERR_NONE,
+            "its results wait for those of the pipeline \"%.*s\"; `tidemark "
+            "pipeline list` shows whether that is paused or behind",
+            STR_ARG(is_pending
+                        ? writers->holder
+                        : writers->sources[writers->read_count].pipeline));
+        worker_report_log(NULL, TRACE_INFO, str_of(text.text));
     }
-    writers->has_logged = true;
-    (void)why_set(
-        &text, ERR_NONE,
-        "its results wait for the earlier pipeline \"%.*s\", which is "
-        "paused, failing or behind; see `tidemark pipeline list`",
-        STR_ARG(writers->sources[writers->read_count].pipeline));
-    worker_report_log(NULL, TRACE_INFO, str_of(text.text));
 }
 
 void worker_writers_poll(struct worker *worker)
@@ -204,9 +214,7 @@ void worker_writers_poll(struct worker *worker)
         known->latest = writers->round;
         known->latest.confirmed_ms = client_now_ms();
         writers->read_count = writers->noted_count = 0;
-        writers->has_logged = false;
-    } else {
-        writers_log_wait(worker);
     }
+    writers_log_wait(worker);
     writers->next_poll_ms = client_now_ms() + WRITERS_POLL_MS;
 }

@@ -229,15 +229,59 @@ def test_the_timers_of_a_join_do_not_hold_back_a_window_on_its_pairs(op):
     wait_for_total(op, 1)
 
 
-@pytest.mark.parametrize("line", ["env.delays.other = 5", "env.delays.out = 0",
-                                  "env.delays[1] = 5", "env.delays.out = '1s'"])
-def test_a_wrong_delay_is_refused(tmp_path, line):
+def test_two_windows_with_different_graces_feed_a_third(op):
+    op.apply(TOPICS + """topics.e = {}
+      local function window(from, to, grace, sum)
+        return { from = from, to = to, processor =
+          { 'window', size = '1s', grace = grace, sum = sum } }
+      end
+      pipelines = { quick = window('a', 'b', '0s'), p = window('b', 'e', '0s',
+        'count'), slow = window('a', 'b', '30s') }""")
+    op.apply((op.path / "config.lua").read_text()
+             + "pipelines.slow.paused = true")
+    op.send("a", *(at(i * 1000) for i in range(10)))
+    op.status("quick", emitted=10)
+    op.status(records=10)
+    op.apply((op.path / "config.lua").read_text()
+             + " pipelines.slow.paused = false")
+    wait_for_total(op, 20)
+
+
+def test_a_backlog_behind_a_pipeline_stays_within_its_memory(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i * 100, "x" * 500, str(i)) for i in range(20_000)))
+    op.apply(pipeline("{ 'join', within = '1s' }", "{ 'b', 'alone' }",
+                      keys="memory = '2MiB',")
+             + "pipelines.first = { from = 'a', to = 'b' }")
+    op.status(records=20_000, state_keys=0, late=0, restarts=0)
+
+
+def test_a_removed_delay_releases_the_windows_behind_it(op):
+    script = """return { api = 2, needs = { "state" },
+      init = function(_, env) %s end,
+      on_record = function(r)
+        tm.state.set("k", 1, r.timestamp + 3600000)
+        tm.forward()
+      end }"""
+    config = pipeline("{ 'window', size = '1s', grace = '0s' }", "'b'") + """
+      pipelines.first = { from = 'a', to = 'b', processor = 'own' }"""
+    op.apply(config, own=script % "env.delays.b = 3600000")
+    op.send("a", "1")
+    op.status(records=1, state_keys=1)
+    op.apply(config, own=script % "")
+    op.values("out", 1)
+
+
+@pytest.mark.parametrize("line, words", [
+    *((f"env.delays{rest}", "env.delays takes a target")
+      for rest in (".other = 5", ".out = -1", "[1] = 5", ".out = '1s'")),
+    ("env.delays[env.targets[1]] = 5", "if env.targets then")])
+def test_a_wrong_delay_is_refused(tmp_path, line, words):
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins/own.lua").write_text(f"""return {{ api = 2,
       on_record = function() end, init = function(_, env) {line} end }}""")
     (tmp_path / "config.lua").write_text(pipeline("'own'"))
-    assert "env.delays takes a target" in Operator(tmp_path, tmp_path).run(
-        "config", "check", code=1)
+    assert words in Operator(tmp_path, tmp_path).run("config", "check", code=1)
 
 
 def test_windows_close_behind_a_busy_pipeline_beside_a_quiet_source(op):

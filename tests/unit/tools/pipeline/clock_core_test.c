@@ -144,7 +144,7 @@ static int64_t time_after_fetch(const struct clock_writers *writers,
     struct clock_partition part = {
         .newest_ms = 5, .is_at_end = true, .asked_ms = WALL_MS};
 
-    clock_hold(&part, writers, sent_ms);
+    clock_hold(&part, writers, sent_ms, 0);
     return clock_advance(&part, 1, WALL_MS);
 }
 
@@ -164,6 +164,34 @@ static void a_quiet_partition_waits_for_its_writers(void **state)
     assert_int_equal(time_after_fetch(&writers, 30), 800);
     writers.latest.pending_ms = 60;
     assert_int_equal(time_after_fetch(&writers, 30), 60);
+}
+
+static void a_time_is_safe_once_the_records_before_it_are_handled(void **state)
+{
+    struct clock_writers writers = {
+        .has_pipelines = true, .latest = {700, 0, 20}, .reconnected_ms = 20};
+    struct clock_partition part = {.newest_ms = WALL_MS};
+
+    (void)state;
+    clock_hold(&part, &writers, 19, 0);
+    assert_true(clock_find_safe(&part, 1) == CLOCK_HELD);
+    part.end = 10;
+    clock_hold(&part, &writers, 20, 0);
+    part.end = 20;
+    writers.latest = (struct clock_progress){900, 800, 30};
+    clock_hold(&part, &writers, 30, 9);
+    assert_true(clock_find_safe(&part, 1) <= 0);
+    clock_hold(&part, &writers, 30, 10);
+    assert_int_equal(clock_find_safe(&part, 1), 700);
+    clock_hold(&part, &writers, 30, 20);
+    assert_int_equal(clock_find_safe(&part, 1), 800);
+    part.end = 30;
+    writers.latest.pending_ms = 50;
+    clock_hold(&part, &writers, 30, 20);
+    assert_int_equal(clock_find_safe(&part, 1), 50);
+    writers.has_pipelines = false;
+    clock_hold(&part, &writers, 30, 20);
+    assert_true(clock_find_safe(&part, 1) == INT64_MAX);
 }
 
 static void a_trickle_of_old_records_does_not_hold_idle_partitions(void **state)
@@ -196,6 +224,7 @@ int main(void)
         cmocka_unit_test(an_import_holds_its_empty_partitions_at_first),
         cmocka_unit_test(a_first_record_without_a_timestamp_holds_a_backlog),
         cmocka_unit_test(a_quiet_partition_waits_for_its_writers),
+        cmocka_unit_test(a_time_is_safe_once_the_records_before_it_are_handled),
         cmocka_unit_test(
             a_trickle_of_old_records_does_not_hold_idle_partitions),
     };
