@@ -66,7 +66,7 @@ def test_a_copy_that_ends_with_a_marker_goes_on_and_is_compacted(
         producer.send("t", b"aborted", key=b"c")
         producer.abort()
         producer.await_markers()
-    until(lambda: log_of(copy.bootstrap, "t")[1] == 15)
+    until(lambda: (log_of(copy.bootstrap, "t") or [0, 0])[1] == 15)
     copy.broker.kill()
     copy.broker.restart()
     roll(source, "e")

@@ -81,7 +81,7 @@ def test_a_copy_keeps_the_segment_that_its_source_has_lost(
                                      code=1)
     await_same(source.bootstrap, copy.bootstrap, "t")
     source.run("topic", "trim", "t", "--before", 2, "--yes")
-    until(lambda: log_of(copy.bootstrap, "t")[0] == 2)
+    until(lambda: (log_of(copy.bootstrap, "t") or [0])[0] == 2)
     late.mirrored("t", state="copying", problem=None)
 
 
@@ -173,7 +173,7 @@ def test_a_copy_without_records_does_not_resume_by_itself(
     put(source, "bc")
     copy = copy_of(source, tmp_path, start_broker)
     source.run("topic", "trim", "t", "--before", 3, "--yes")
-    until(lambda: log_of(copy.bootstrap, "t")[0] == 3)
+    until(lambda: (log_of(copy.bootstrap, "t") or [0])[0] == 3)
     swap(source, tmp_path / "disk")
     copy.mirrored("t", state="stopped")
     put(source, "xyz")
