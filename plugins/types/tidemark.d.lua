@@ -94,7 +94,7 @@
 ---@field sources string[]?
 ---A pipeline's `to`; nil in checks without it.
 ---@field targets string[]?
----For init() to fill: by how many ms on_due's output to a target is old.
+---A processor's, to fill: how old on_due's output to a target is, in ms.
 ---@field delays table<string, integer>
 ---True in `plugin check` without any options.
 ---@field check boolean?

@@ -283,8 +283,6 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
                    spec->pipeline.sources_count);
     load_set_names(lua, "targets", spec->pipeline.targets,
                    spec->pipeline.targets_count);
-    lua_newtable(lua);
-    lua_setfield(lua, -2, "delays");
     lua_pushinteger(lua, spec->partitions);
     lua_setfield(lua, -2, "partitions");
     lua_pushinteger(lua, spec->node_id);
@@ -373,6 +371,10 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
     lua_pushstring(lua, load->spec->files[0].name.ptr);
     lua_pushcclosure(lua, load_init_failed, 1);
     load_push_env(lua, load->spec);
+    if (load->manifest.kind_id == PLUGIN_PROCESSOR) {
+        lua_newtable(lua);
+        lua_setfield(lua, -2, "delays");
+    }
     if (lua_getfield(lua, table, "init") == LUA_TFUNCTION) {
         lua_pushvalue(lua, options);
         lua_pushvalue(lua, options + 2);

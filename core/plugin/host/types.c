@@ -44,7 +44,7 @@ static const struct plugin_record_field types_env[] = {
     {"sources", "string[]?", "A pipeline's `from`; nil in checks without it."},
     {"targets", "string[]?", "A pipeline's `to`; nil in checks without it."},
     {"delays", "table<string, integer>",
-     "For init() to fill: by how many ms on_due's output to a target is old."},
+     "A processor's, to fill: how old on_due's output to a target is, in ms."},
     {"check", "boolean?", "True in `plugin check` without any options."},
     {NULL, NULL, NULL},
 };
