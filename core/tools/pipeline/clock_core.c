@@ -6,8 +6,8 @@
 enum {
     CLOCK_OLD_MS = 60000,
     CLOCK_QUIET_MS = 2000,
-    /* After that, old records begin a new import. If they did so at once, a
-     * steady trickle could keep the idle partitions from ever being quiet. */
+    /* Old records begin a new import only after this long a quiet time.
+     * Otherwise a trickle could keep idle partitions from ever being quiet. */
     CLOCK_IMPORT_GAP_MS = 8000,
     CLOCK_NO_TIMESTAMP = -1
 };
@@ -28,8 +28,8 @@ static bool clock_finds_timestamp(const int64_t *times, size_t count)
 }
 
 /* A record that arrives within `grace` of its timestamp is at most that much
- * older than any record before it. So each timestamp that is not a stray one is
- * a safe time. A stray record is taken at once. */
+ * older than any record before it. So the clock may follow each timestamp that
+ * is not a stray one. A stray record is taken at once. */
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
                       size_t count, bool is_ordered, int64_t wall_ms)
 {
@@ -49,7 +49,8 @@ void clock_judge_next(struct clock_partition *part, const int64_t *times,
     }
 }
 
-/* A confirmed time holds for the records behind the partition's present end. */
+/* A confirmed time becomes safe once the worker has handled the records that
+ * the partition had then. */
 static void clock_move_safe(struct clock_partition *part, int64_t offset)
 {
     const struct clock_progress *known = &part->writers;

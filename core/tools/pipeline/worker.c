@@ -10,7 +10,7 @@
 enum {
     WORKER_COMMIT_MS_MIN = 50,  /* from one commit to the next */
     WORKER_COMMIT_MS_MAX = 100, /* from a call to its commit */
-    /* Both, in a backlog. Each commit waits for several syncs. */
+    /* Replaces both in a backlog, because a commit waits for several syncs. */
     WORKER_COMMIT_MS_BEHIND = 500,
     WORKER_COMMIT_BYTES = 8 << 20,
     /* A timer can set another timer that is due at once. This limits such calls
@@ -142,7 +142,7 @@ static enum err worker_fetch(struct worker *worker)
     return worker_update_lookups(worker);
 }
 
-/* Timers wait for the safe time, unless the state would not fit. */
+/* Timers wait for clock_find_safe(), unless they must free room. */
 static enum err worker_run_timers(struct worker *worker)
 {
     int64_t clock_ms = worker_merge_advance(worker);

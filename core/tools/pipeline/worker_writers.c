@@ -6,8 +6,9 @@
  * has started. Their records would then be late. So would those that the timers
  * of an earlier pipeline write with old timestamps.
  *
- * A round follows the data. It notes the ends of the sources of one stage, and
- * waits until they are read. Only then is the input of the next stage whole. */
+ * A round visits the stages from upstream to downstream. It notes the ends of
+ * one stage's sources, and waits until they are read. Only then is the input of
+ * the next stage complete. */
 #include "tools/pipeline/worker_private.h"
 
 #include "base/members.h"
@@ -166,7 +167,7 @@ static bool writers_begin_stage(struct worker *worker)
     return true;
 }
 
-/* Says once for whom an overdue timer has waited long. */
+/* Logs, once, which earlier pipeline has long held back an overdue timer. */
 static void writers_log_wait(struct worker *worker)
 {
     struct writers *writers = &worker->writers;
