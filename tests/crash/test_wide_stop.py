@@ -32,13 +32,14 @@ def syncs(calls):
 
 
 def test_a_small_partition_costs_few_syncs(node):
+    threads = node.settings["limits.disk_threads"] = 4
     calls = node.folder / "calls"
     node.start(FAULT_LOG=calls)
     before = syncs(calls)["log"]
     fill(node)
     node.stop()
     found = syncs(calls)
-    assert 1 <= found.pop("log") - before <= 4  # one for each disk thread
+    assert 1 <= found.pop("log") - before <= threads  # each may begin one
     assert found.pop("log/t-N/flushed-point") <= 3 * COUNT
     assert found == {"log/t-N": 2 * COUNT,
                      "log/t-N/N.log": COUNT,
