@@ -27,7 +27,7 @@ local pack, unpack, byte = string.pack, string.unpack, string.byte
 local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
 local emit, NULL = tm.emit, tm.NULL
 local NONE = math.maxinteger
-local within, grace, unmatched, paths
+local within, unmatched, paths
 local first, second, lower, prefix, opening, middle
 local pair = { headers = NULL } -- one table for all emits is faster
 
@@ -158,7 +158,7 @@ local function store(name, due_min, earliest, latest, alone, last_id, lefts, rig
   local leaving = earliest + within < latest and earliest + within or latest
   if alone < leaving then leaving = alone end
   local has_work = leaving < latest or alone < NONE or last_id > 0
-  local due = leaving + within + grace + 1
+  local due = leaving + within + 1
   if due < due_min then due = due_min end
   set(name, pack(has_work and WORK or ENTRY, has_work and 1 or 0, earliest, latest,
     alone, last_id, lefts, rights, left, right, due, leaving), due)
@@ -278,20 +278,20 @@ return {
       doc = "The target for records of the first source without a partner" },
   },
   init = function(options, env)
-    within, grace, unmatched = options.within, options.grace, options.unmatched
+    within, unmatched, env.grace = options.within, options.unmatched, options.grace
     paths = check_paths(options.by)
     if not env.sources then return end
     take_topics(env.sources, env.targets)
-    if unmatched then env.delays[unmatched] = within + grace + 1 end
+    if unmatched then env.delays[unmatched] = within + 1 end
   end,
   on_record = function(record)
     local topic, time = record.topic, grouping.time_of(record)
     if topic ~= first and topic ~= second then
       error("join needs a pipeline with two sources; `tidemark plan` tries it", 0)
     end
-    if time + 2 * within + grace + 1 < time then return grouping.too_far_ahead() end
+    if time + 2 * within + 1 < time then return grouping.too_far_ahead() end
     -- Its earliest partner would have been due at this time.
-    if is_late(time + grace + 1) then return grouping.late(time) end
+    if is_late(time + 1) then return grouping.late(time) end
     is_first = topic == first
     local path = paths and paths[is_first and 1 or 2]
     local key, reason, bytes = grouping.key_of(record, path)

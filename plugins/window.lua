@@ -11,7 +11,7 @@ local grouping = require "lib.grouping"
 -- Its value has the count, the sum of integers, the sum of floats, and the
 -- rounding error of that sum.
 local TOTALS = "<jjdd"
-local size, grace, by, sum
+local size, by, sum
 
 -- Adds a float, and keeps the lost digits (Neumaier). So the order of the
 -- records, which differs between runs, does not show in the result.
@@ -83,20 +83,20 @@ return {
     sum = { type = "string", doc = "The path of a number to add up" },
   },
   init = function(options, env)
-    size, grace, by, sum = options.size, options.grace, options.by, options.sum
-    if env.targets then env.delays[env.targets[1]] = grace + 1 end
+    size, by, sum, env.grace = options.size, options.by, options.sum, options.grace
+    if env.targets then env.delays[env.targets[1]] = 1 end
   end,
   on_record = function(record)
     local timestamp = grouping.time_of(record)
     local start = timestamp // size * size
-    local due = start + size + grace
+    local due = start + size
     if due < start then return grouping.too_far_ahead() end
     if tm.state.is_late(due) then return grouping.late(timestamp) end
     local key, reason = grouping.key_of(record, by)
     local value = 0 ---@type number?
     if sum and not reason then value, reason = read_number(record) end
     if reason or not value then return tm.dead_letter(reason) end
-    local name = start .. " " .. start + size .. (key and ":" .. key or "")
+    local name = start .. " " .. due .. (key and ":" .. key or "")
     tm.state.set(name, add(tm.state.get(name), value), due)
   end,
   on_due = function(name, packed)

@@ -96,6 +96,8 @@
 ---@field targets string[]?
 ---A processor's, to fill: how old on_due's output to a target is, in ms.
 ---@field delays table<string, integer>
+---A processor's, to set: how long after its time an entry is due, in ms.
+---@field grace integer?
 ---True in `plugin check` without any options.
 ---@field check boolean?
 

@@ -334,6 +334,21 @@ static void load_complain_of_list(lua_State *lua, struct plugin_load *load)
     }
 }
 
+/* Reads what init() has put into env.grace. env is at the top. */
+static void load_read_grace(lua_State *lua, const struct plugin_spec *spec)
+{
+    struct plugin *plugin = container_of(vm_of(lua), struct plugin, vm);
+
+    if (lua_getfield(lua, -1, "grace") != LUA_TNIL &&
+        (!lua_isinteger(lua, -1) || lua_tointeger(lua, -1) < 0)) {
+        luaL_error(lua,
+                   "%s: env.grace takes milliseconds, such as env.grace = 5000",
+                   spec->files[0].name.ptr);
+    }
+    plugin->grace_ms = lua_tointeger(lua, -1);
+    lua_pop(lua, 1);
+}
+
 /* Reads what init() has put into env.delays. env is at the top. */
 static void load_read_delays(lua_State *lua, const struct plugin_spec *spec)
 {
@@ -384,7 +399,10 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
             }
             lua_error(lua);
         }
-        load_read_delays(lua, load->spec);
+        if (load->manifest.kind_id == PLUGIN_PROCESSOR) {
+            load_read_grace(lua, load->spec);
+            load_read_delays(lua, load->spec);
+        }
     }
     lua_settop(lua, options - 1);
 }

@@ -23,6 +23,7 @@ struct plugin {
     size_t loaded_bytes;    /* of the state after init() */
     bool ran_out_of_memory; /* since plugin_is_clogged() */
     int64_t delays_ms[PIPELINE_TARGETS_MAX]; /* of env.delays */
+    int64_t grace_ms;                        /* of env.grace */
 };
 
 /* The processor time for a call with so many records and bytes. An assignor's

@@ -69,6 +69,13 @@ int64_t processor_delay_ms(const struct processor *processor, int32_t target)
     return processor->plugin->delays_ms[target];
 }
 
+int64_t processor_add_grace(const struct processor *processor, int64_t due_ms)
+{
+    int64_t grace_ms = processor->plugin->grace_ms;
+
+    return due_ms > STORE_NEVER - grace_ms ? STORE_NEVER : due_ms + grace_ms;
+}
+
 /* Pushes on_record and its two arguments. */
 static void processor_push_record(lua_State *lua, struct processor *processor)
 {

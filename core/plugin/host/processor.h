@@ -47,6 +47,11 @@ void processor_close(struct processor *processor);
  * of its entry. 0: the script has not declared that. */
 int64_t processor_delay_ms(const struct processor *processor, int32_t target);
 
+/* The time of the clock at which an entry with this time is due: later by the
+ * script's env.grace. The state has only the entries' own times, so a new grace
+ * holds for all of them, and leaves late what was late. */
+int64_t processor_add_grace(const struct processor *processor, int64_t due_ms);
+
 /* Calls on_record. */
 struct processor_result
 processor_on_record(struct processor *processor,

@@ -94,9 +94,13 @@ int trial_advance(lua_State *lua)
     luaL_argcheck(lua, ms >= 0, 2, "the clock cannot go back");
     it->clock_ms += MIN(ms, INT64_MAX - it->clock_ms);
     lua_newtable(lua);
-    while (store_first_due(it->run.state, &due) && due.due_ms <= it->clock_ms) {
+    while (store_first_due(it->run.state, &due)) {
+        int64_t due_ms = processor_add_grace(it->run.processor, due.due_ms);
         struct processor_result result;
 
+        if (due_ms > it->clock_ms) {
+            break;
+        }
         if (left-- == 0) {
             return luaL_error(lua,
                               "on_due has set %d new timers that are due; set "
@@ -104,7 +108,7 @@ int trial_advance(lua_State *lua)
                               TRIAL_NEW_TIMERS_MAX);
         }
         vm_check_deadline(lua);
-        result = processor_on_due(it->run.processor, due.due_ms);
+        result = processor_on_due(it->run.processor, due_ms);
         trial_add_emits(lua, it, &result);
     }
     return 1;

@@ -45,6 +45,8 @@ static const struct plugin_record_field types_env[] = {
     {"targets", "string[]?", "A pipeline's `to`; nil in checks without it."},
     {"delays", "table<string, integer>",
      "A processor's, to fill: how old on_due's output to a target is, in ms."},
+    {"grace", "integer?",
+     "A processor's, to set: how long after its time an entry is due, in ms."},
     {"check", "boolean?", "True in `plugin check` without any options."},
     {NULL, NULL, NULL},
 };

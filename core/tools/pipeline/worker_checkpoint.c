@@ -236,17 +236,21 @@ enum err worker_checkpoint_note_output(struct worker_output *output)
 /* Until the script is loaded, the time of the last checkpoint stands. */
 static int64_t worker_pending_ms(const struct worker *worker, int32_t output)
 {
-    int64_t due_ms = worker_next_due_ms(worker);
+    struct store_entry first;
     int64_t delay_ms;
 
-    if (due_ms == STORE_NEVER || output >= worker->targets_count) {
+    if (output >= worker->targets_count ||
+        !store_first_due(worker->state.store, &first)) {
         return 0;
     }
     if (worker->processor == NULL) {
         return worker->outputs[output].ends.pending_ms;
     }
     delay_ms = processor_delay_ms(worker->processor, output);
-    return delay_ms == 0 ? 0 : due_ms > delay_ms ? due_ms - delay_ms : 1;
+    if (delay_ms == 0) {
+        return 0;
+    }
+    return first.due_ms > delay_ms ? first.due_ms - delay_ms : 1;
 }
 
 void worker_checkpoint_note_script(struct worker *worker)

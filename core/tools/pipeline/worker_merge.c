@@ -66,8 +66,9 @@ int64_t worker_next_due_ms(const struct worker *worker)
 {
     struct store_entry entry;
 
-    return store_first_due(worker->state.store, &entry) ? entry.due_ms
-                                                        : STORE_NEVER;
+    return store_first_due(worker->state.store, &entry)
+               ? processor_add_grace(worker->processor, entry.due_ms)
+               : STORE_NEVER;
 }
 
 int worker_merge_prepare_fetch(struct worker *worker)

@@ -221,7 +221,7 @@ int64_t worker_merge_advance(struct worker *worker);
 bool worker_is_tight(const struct worker *worker);
 /* The next record to handle. A commit covers all records before it. */
 struct checkpoint_mark worker_position_of(const struct merger_input *input);
-/* STORE_NEVER if no entry has a time. */
+/* After the script is loaded. STORE_NEVER if no entry has a time. */
 int64_t worker_next_due_ms(const struct worker *worker);
 
 /* worker_writers.c: after the state is restored. */

@@ -275,8 +275,10 @@ def test_a_removed_delay_releases_the_windows_behind_it(op):
 @pytest.mark.parametrize("line, words", [
     *((f"env.delays{rest}", "env.delays takes a target")
       for rest in (".other = 5", ".out = -1", "[1] = 5", ".out = '1s'")),
+    *((f"env.grace = {value}", "env.grace takes milliseconds")
+      for value in ("-1", "'1s'", "0.5")),
     ("env.delays[env.targets[1]] = 5", "if env.targets then")])
-def test_a_wrong_delay_is_refused(tmp_path, line, words):
+def test_a_wrong_delay_or_grace_is_refused(tmp_path, line, words):
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins/own.lua").write_text(f"""return {{ api = 2,
       on_record = function() end, init = function(_, env) {line} end }}""")
@@ -399,6 +401,27 @@ def test_within_can_be_lowered_while_records_wait(op):
     op.status(records=2)
     op.apply(config % "1s")
     assert op.values("alone", 2) == ["0", "1"]
+
+
+@pytest.mark.parametrize("processor", ["'window', size", "'join', within"])
+def test_a_raised_grace_opens_nothing_again(op, processor):
+    config = pipeline(f"{{ {processor} = '1s', grace = '%s' }}")
+    op.apply(config % "0s")
+    op.send("a", at(0, "first"))
+    earlier = op.status(records=1, state_keys=0)["pid"]
+    op.apply(config % "1h")
+    op.pid(but=earlier)
+    op.send("b", at(500, "second"))
+    assert op.status(records=2)["late"] == 1
+
+
+def test_a_changed_grace_holds_for_open_windows(op):
+    config = pipeline("{ 'window', size = '1s', grace = '%s' }", "'a'")
+    op.apply(config % "1h")
+    op.send("a", {"value": "1", "timestamp": now_ms()})
+    op.status(records=1, state_keys=1)
+    op.apply(config % "0s")
+    op.values("out", 1)
 
 
 def test_a_failure_names_the_source(op):

@@ -9,7 +9,6 @@
 --     counting = { from = "clicks", to = "counts", processor = "%s" },
 --   }
 
-local GRACE_MS = 5000 -- a window waits this long for late records
 local window -- init() sets it
 
 ---@type tidemark.Processor
@@ -26,8 +25,9 @@ return {
   },
 
   -- Runs once, before any record.
-  init = function(options)
+  init = function(options, env)
     window = options.window
+    env.grace = 5000 -- a window waits this many milliseconds for late records
   end,
 
   -- Runs for each record. It may call tm.emit { ... } any number of
@@ -36,7 +36,7 @@ return {
     local at = record.timestamp
     if at < 0 then at = tm.time.now() end -- no timestamp
     local start = at // window * window
-    local due = start + window + GRACE_MS
+    local due = start + window
     if tm.state.is_late(due) then return tm.dead_letter("its window is closed") end
     local entry = start .. " " .. (record.key or "")
     tm.state.set(entry, (tm.state.get(entry) or 0) + 1, due)
