@@ -348,6 +348,18 @@ static bool paths_is_written(const struct look_plugin *plugin,
                : plan_paths_is_in_source(plugin, at->path);
 }
 
+static const char *paths_find_remedy(const struct look_plugin *plugin,
+                                     struct str path)
+{
+    if (strncmp(path.ptr, "value.", strlen("value.")) == 0) {
+        return "its paths begin inside the value, so remove \"value.\"";
+    }
+    return plugin_program_manifest(plugin->program)->nests_sources
+               ? "check the spelling, and that the paths have the order of "
+                 "`from`"
+               : "check the spelling";
+}
+
 void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                                int32_t records, struct plan_item *item,
                                struct arena *arena)
@@ -373,8 +385,6 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                 at->path.ptr, count == records ? "last " : "", count,
                 count == 1 ? "" : "s",
                 count == records ? "" : " that it searched",
-                strncmp(at->path.ptr, "value.", strlen("value.")) == 0
-                    ? "its paths begin inside the value, so remove \"value.\""
-                    : "check the spelling"));
+                paths_find_remedy(plugin, at->path)));
     }
 }

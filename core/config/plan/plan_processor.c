@@ -285,12 +285,15 @@ static bool probe_take_copy(struct look_feed *feed,
     return true;
 }
 
-/* Runs one timer for each entry at most, because on_due may set new ones. */
+/* on_due may set new timers for ever, so only one runs for each entry. A join
+ * keeps several records in an entry, so it gets one more for each record. */
 static void probe_run_timers(struct probe *probe)
 {
     int64_t end_ns =
         watchdog_cpu_ns() + PROBE_TIMERS_NS / (int64_t)probe->feed.shares;
-    size_t left = store_count(probe->state);
+    size_t left =
+        store_count(probe->state) +
+        (pipeline_asks_late(probe->pipeline) ? (size_t)probe->out->records : 0);
     bool goes_on = (plugin_program_manifest(probe->plugin.program)->hooks &
                     PLUGIN_BIT(PLUGIN_ON_DUE)) != 0;
     struct store_entry due;
