@@ -79,10 +79,16 @@ static enum err writers_find_ends(struct worker *worker,
     source->ends =
         arena_array(arena, (size_t)source->count, sizeof(*source->ends));
     /* The stable end may lack a commit whose markers are on their way. */
-    return place_find_once(
+    err = place_find_once(
         worker->client,
         &(struct place_topic){.topic = topic, .offsets = source->ends}, 1,
         PLACE_END, arena, &why);
+    for (int32_t i = 0; !err && i < source->count; i++) {
+        if (source->ends[i] < 0) {
+            err = ERR_LEADER_NOT_AVAILABLE;
+        }
+    }
+    return err;
 }
 
 static bool writers_reads(const struct worker *worker, struct uuid topic)
@@ -134,8 +140,7 @@ static bool writers_has_read(struct worker *worker,
     has_read = member_committed(source->member, offsets, source->count, &arena,
                                 &why) == ERR_NONE;
     for (int32_t i = 0; has_read && i < source->count; i++) {
-        has_read = source->ends[i] >= 0 &&
-                   MAX(offsets[i].offset, 0) >= source->ends[i];
+        has_read = MAX(offsets[i].offset, 0) >= source->ends[i];
     }
     if (has_read) {
         writers_note_timers(worker, source->pipeline,

@@ -78,6 +78,26 @@ def test_the_worker_outlasts_the_other_brokers(new_cluster, tmp_path):
     op.check_sums(41_000)
 
 
+def test_a_window_closes_after_an_earlier_source_was_away(new_cluster,
+                                                          tmp_path):
+    cluster = new_cluster().start()
+    op = Operator(tmp_path, cluster[1].data)
+    op.apply("""
+      topics = { early = { partitions = 3, replication_factor = 1 },
+        a = {}, out = {} }
+      pipelines = { first = { from = 'early', to = 'a' }, p = { from = 'a',
+        to = 'out', processor = { 'window', size = '1s', grace = '0s' } } }""")
+    host = cluster[op.status(state="running")["broker"]]
+    op.data = host.data
+    away = cluster.others(host)[0]
+    away.stop()
+    op.status("first", leaderless=1)
+    op.send("a", "1")
+    op.status(state_keys=1)
+    cluster.start()
+    op.read("out", 1)
+
+
 @pytest.mark.parametrize("fault", [
     "kill", pytest.param("isolate", marks=pytest.mark.slow),
     pytest.param("kill on slow disks", marks=pytest.mark.slow)])
