@@ -12,14 +12,18 @@ local grouping = require "lib.grouping"
 -- The state has one entry for each key, "SOURCE,SOURCE KEY". It has a side for
 -- each source, in the order of their names, with a row for each waiting record.
 --   ENTRY  1 if its timer has work; the lowest timestamp, the highest, and the
---          lowest of an unmatched row; the last id; the numbers of rows; the sides
+--          lowest of an unmatched row; the last id; the numbers of rows; the
+--          sides; the spans
 --   WORK   then also that timer's time, and the timestamp up to which rows leave
 --   ROW    the timestamp; 1 while it is unmatched; an id; the JSON; the rest
--- Each record rewrites its key's entry, so only the first few KiB of records are
--- in their rows. Each other one is in the entry "ID#SOURCE,SOURCE KEY".
-local ENTRY, ROW, BODY = "<BjjjjHHs4s4", "<jBjs4s4", "<s4s4"
+--   SPAN   a width of buckets, and the lowest and highest timestamp in them
+-- Each record reads and rewrites its key's entry, so that stays small:
+-- * Beyond a few rows, the next ones go to buckets of time. These are entries
+--   too, "WIDTH@NUMBER@SOURCE,SOURCE KEY". A new `within` begins a new span.
+-- * Beyond a few KiB, a row's record is in the entry "ID#NAME".
+local ENTRY, ROW, BODY, SPAN = "<BjjjjHHs4s4s4", "<jBjs4s4", "<s4s4", "<jjj"
 local WORK = ENTRY .. "jj"
-local MARK_AT, INLINE_BYTES = 8, 4096
+local MARK_AT, INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 8, 4096, 32, 1000
 local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
@@ -27,7 +31,7 @@ local pack, unpack, byte = string.pack, string.unpack, string.byte
 local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
 local emit, NULL = tm.emit, tm.NULL
 local NONE = math.maxinteger
-local within, unmatched, paths
+local within, unmatched, paths, bucket_ms
 local first, second, lower, prefix, opening, middle
 local pair = { headers = NULL } -- one table for all emits is faster
 
@@ -96,20 +100,23 @@ local function refuse_key(key, reason)
 end
 
 -- The record of the present call.
-local own_key, own_time, own_json, own_rest, is_first
+local own_key, own_time, own_json, own_rest, is_first, is_lower
+local paired_bytes -- 0 until it has a partner
 
 ---@param time integer
 ---@param json string
 ---@param rest string # empty if the record's key is `own_key`
----@return integer bytes
 local function emit_pair(time, json, rest)
+  if paired_bytes + #json + #own_json > OUTPUT_BYTES_MAX then
+    refuse_key(own_key, "the pairs of one record exceed 15 MiB")
+  end
   local value = is_first and opening .. own_json .. middle .. json .. "}"
     or opening .. json .. middle .. own_json .. "}"
   rest = is_first and own_rest or rest
   pair.key = (paths or rest == "") and own_key or unpack_text(rest, 1)
   pair.value, pair.timestamp = value, time > own_time and time or own_time
   emit(pair)
-  return #value + #own_key + 64
+  paired_bytes = paired_bytes + #value + #own_key + 64
 end
 
 -- Emits a pair with each row of the other source that is near enough.
@@ -117,17 +124,13 @@ end
 ---@param side string
 ---@return string side # in which these rows are matched
 ---@return integer alone # the lowest timestamp of an unmatched row
----@return boolean has_partner
 local function emit_pairs(name, side)
-  local at, copied, alone, bytes, parts = 1, 1, NONE, 0, nil
+  local at, copied, alone, parts = 1, 1, NONE, nil
   while at <= #side do
     local time, mark, id, json, rest, after = unpack(ROW, side, at)
     if time - own_time <= within and own_time - time <= within then
       if id > 0 then json, rest = unpack(BODY, get(id .. "#" .. name)) end
-      if bytes + #json + #own_json > OUTPUT_BYTES_MAX then
-        refuse_key(own_key, "the pairs of one record exceed 15 MiB")
-      end
-      bytes = bytes + emit_pair(time, json, rest)
+      emit_pair(time, json, rest)
       if mark == 1 then
         parts = parts or {}
         parts[#parts + 1] = side:sub(copied, at + MARK_AT - 1) .. "\0"
@@ -138,7 +141,7 @@ local function emit_pairs(name, side)
     end
     at = after
   end
-  return parts and table.concat(parts) .. side:sub(copied) or side, alone, bytes > 0
+  return parts and table.concat(parts) .. side:sub(copied) or side, alone
 end
 
 -- Unmatched rows leave on time. Others wait for each other, for up to `within`,
@@ -153,51 +156,103 @@ end
 ---@param rights integer
 ---@param left string
 ---@param right string
+---@param spans string
 local function store(name, due_min, earliest, latest, alone, last_id, lefts, rights,
-  left, right)
+  left, right, spans)
   local leaving = earliest + within < latest and earliest + within or latest
   if alone < leaving then leaving = alone end
   local has_work = leaving < latest or alone < NONE or last_id > 0
   local due = leaving + within + 1
   if due < due_min then due = due_min end
   set(name, pack(has_work and WORK or ENTRY, has_work and 1 or 0, earliest, latest,
-    alone, last_id, lefts, rights, left, right, due, leaving), due)
+    alone, last_id, lefts, rights, left, right, spans, due, leaving), due)
 end
 
--- Pairs the record with the waiting ones of its key, and lets it wait too.
----@param record tidemark.Record
----@param topic string
-local function add_record(record, topic)
-  local name = prefix .. own_key
-  local packed, has_partner = get(name), false
-  local earliest, latest, alone, last_id = own_time, own_time, NONE, 0
-  local _, count, others, own, other = nil, 0, 0, "", ""
-  if packed then
-    local other_alone
-    _, earliest, latest, alone, last_id, count, others, own, other =
-      unpack(ENTRY, packed)
-    if topic ~= lower then count, others, own, other = others, count, other, own end
-    if count >= WAITING_MAX then
-      refuse_key(own_key, ("%d records of %s are waiting"):format(count, topic))
+local visit
+
+-- Pairs the record with the rows in its key's buckets.
+---@param name string # of the key's entry
+---@param spans string
+---@param record tidemark.Record? # if it is to wait in its bucket
+---@return string spans
+local function visit_buckets(name, spans, record)
+  local own = record and bucket_ms .. "@" .. own_time // bucket_ms .. "@" .. name
+  local other_spans, lowest, highest = "", own_time, own_time
+  for at = 1, #spans, SPAN:packsize() do
+    local width, from, to = unpack(SPAN, spans, at)
+    for number = math.max(from, own_time - within) // width,
+      math.min(to, own_time + within) // width do
+      local bucket = width .. "@" .. number .. "@" .. name
+      if bucket ~= own then visit(bucket, nil, true) end
     end
-    other, other_alone, has_partner = emit_pairs(name, other)
+    if width == bucket_ms then
+      lowest, highest = math.min(from, lowest), math.max(to, highest)
+    else
+      other_spans = other_spans .. pack(SPAN, width, from, to)
+    end
+  end
+  if not own then return spans end
+  visit(own, record, true) -- last, because its row tells whether it is matched
+  return other_spans .. pack(SPAN, bucket_ms, lowest, highest)
+end
+
+-- Pairs the record with the rows of an entry.
+---@param name string
+---@param record tidemark.Record? # if it is to wait there too
+---@param is_bucket boolean
+function visit(name, record, is_bucket)
+  local packed = get(name)
+  local earliest, latest, alone, last_id = own_time, own_time, NONE, 0
+  local _, count, others, own, other, spans = nil, 0, 0, "", "", ""
+  if packed then
+    _, earliest, latest, alone, last_id, count, others, own, other, spans =
+      unpack(ENTRY, packed)
+    if not is_lower then count, others, own, other = others, count, other, own end
+    local marked, other_alone = emit_pairs(name, other)
+    if not record and marked == other then return end
+    other = marked
     if not is_first then alone = other_alone end
-    if own_time < earliest then earliest = own_time end
-    if own_time > latest then latest = own_time end
+    if record and own_time < earliest then earliest = own_time end
+    if record and own_time > latest then latest = own_time end
+    if not is_bucket and count + others >= INLINE_ROWS then
+      spans, record = visit_buckets(name, spans, record), nil
+    elseif spans ~= "" then
+      visit_buckets(name, spans)
+    end
+  elseif not record then
+    return
   end
-  local json, rest, mark, id = own_json, own_rest, 0, 0
-  if unmatched and is_first and not has_partner then
-    rest, mark = pack_text(record.key) .. pack_rest(record, json), 1
-    if own_time < alone then alone = own_time end
+  if record then
+    if count >= WAITING_MAX then
+      refuse_key(own_key, ("%d records of %s are waiting"):format(count, record.topic))
+    end
+    local json, rest, mark, id = own_json, own_rest, 0, 0
+    if unmatched and is_first and paired_bytes == 0 then
+      rest, mark = pack_text(record.key) .. pack_rest(record, json), 1
+      if own_time < alone then alone = own_time end
+    end
+    if #own + #json + #rest > INLINE_BYTES then
+      id, last_id = last_id + 1, last_id + 1
+      set(id .. "#" .. name, pack(BODY, json, rest))
+      json, rest = "", ""
+    end
+    own, count = own .. pack(ROW, own_time, mark, id, json, rest), count + 1
   end
-  if #own + #json + #rest > INLINE_BYTES then
-    id, last_id = last_id + 1, last_id + 1
-    set(id .. "#" .. name, pack(BODY, json, rest))
-    json, rest = "", ""
+  if not is_lower then count, others, own, other = others, count, other, own end
+  store(name, 0, earliest, latest, alone, last_id, count, others, own, other, spans)
+end
+
+-- Cuts off the times whose rows leave. The buckets have their own timers.
+---@param spans string
+---@param leaving integer
+---@return string
+local function shorten(spans, leaving)
+  local kept = ""
+  for at = 1, #spans, SPAN:packsize() do
+    local width, from, to = unpack(SPAN, spans, at)
+    if to > leaving then kept = kept .. pack(SPAN, width, math.max(from, leaving), to) end
   end
-  own, count = own .. pack(ROW, own_time, mark, id, json, rest), count + 1
-  if topic ~= lower then count, others, own, other = others, count, other, own end
-  store(name, 0, earliest, latest, alone, last_id, count, others, own, other)
+  return kept
 end
 
 -- Removes the rows up to a timestamp, and emits the unmatched ones among them.
@@ -279,7 +334,7 @@ return {
   },
   init = function(options, env)
     within, unmatched, env.grace = options.within, options.unmatched, options.grace
-    paths = check_paths(options.by)
+    paths, bucket_ms = check_paths(options.by), math.max(within, WIDTH_MIN)
     if not env.sources then return end
     take_topics(env.sources, env.targets)
     if unmatched then env.delays[unmatched] = within + 1 end
@@ -292,7 +347,7 @@ return {
     if time + 2 * within + 1 < time then return grouping.too_far_ahead() end
     -- Its earliest partner would have been due at this time.
     if is_late(time + 1) then return grouping.late(time) end
-    is_first = topic == first
+    is_first, is_lower = topic == first, topic == lower
     local path = paths and paths[is_first and 1 or 2]
     local key, reason, bytes = grouping.key_of(record, path)
     if not key then
@@ -303,20 +358,21 @@ return {
     if not json then
       return tm.dead_letter("the value is not JSON or text, and has no registered schema")
     end
-    own_key, own_time, own_json = key, time, json
+    own_key, own_time, own_json, paired_bytes = key, time, json, 0
     own_rest = is_first and bytes and pack_text(bytes) or ""
-    add_record(record, topic)
+    visit(prefix .. key, record, false)
   end,
   on_due = function(name, packed)
     -- An earlier processor of this pipeline may have left other entries.
     if type(packed) ~= "string" or byte(packed) ~= 1
-      or not name:find("^[%w._-]+,[%w._-]+ ") then return end
-    local _, _, latest, _, last_id, _, _, left, right, due, leaving = unpack(WORK, packed)
-    local lowest = { time = NONE, alone = NONE, bytes = 0 }
+      or not name:find("^[%w._@-]+,[%w._-]+ ") then return end
+    local _, _, latest, _, last_id, _, _, left, right, spans, due, leaving =
+      unpack(WORK, packed)
+    local lowest = { time = latest, alone = NONE, bytes = 0 }
     left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
-    if #left + #right > 0 then
+    if #left + #right > 0 or latest > leaving then
       store(name, due + 1, lowest.time, latest, lowest.alone, last_id, #left, #right,
-        table.concat(left), table.concat(right))
+        table.concat(left), table.concat(right), shorten(spans, leaving))
     end
   end,
 }

@@ -74,6 +74,35 @@ t.test("a busy key keeps each record, also beyond its own entry", function()
   t.eq({ #alone, alone[1], alone[498] }, { 498, "1", "498" })
 end)
 
+t.test("a busy key gives all results, however rarely its timers run", function()
+  for _, records_per_run in ipairs { 1, 70, 1000 } do
+    local p, sent = join { unmatched = "alone" }, { a = {}, b = {} }
+    local got, wanted = {}, {}
+    for i = 1, 600 do
+      local topic = i % 200 < 3 and "b" or "a"
+      sent[topic][i] = 20000 + i * 150 - i * 7919 % 5000
+      local results = values(send(p, topic, sent[topic][i], tostring(i)))
+      table.move(results, 1, #results, #got + 1, got)
+      if i % records_per_run == 0 or i == 600 then
+        results = values(p:advance(i == 600 and 60000 or 0))
+        table.move(results, 1, #results, #got + 1, got)
+      end
+    end
+    for a, a_time in pairs(sent.a) do
+      local before = #wanted
+      for b, b_time in pairs(sent.b) do
+        if math.abs(a_time - b_time) <= 10000 then
+          wanted[#wanted + 1] = ('{"a":%d,"b":%d}'):format(a, b)
+        end
+      end
+      if #wanted == before then wanted[before + 1] = tostring(a) end
+    end
+    table.sort(got)
+    table.sort(wanted)
+    t.eq(got, wanted)
+  end
+end)
+
 t.fails("the pairs of one record are limited", function()
   local p, large = join {}, '"' .. ("x"):rep(400000) .. '"'
   for _ = 1, 40 do send(p, "a", 1, large) end

@@ -371,15 +371,18 @@ def test_late_entries_of_other_processors_are_counted(op):
     op.status(records=2, late=1, dead_letters=0)
 
 
-def test_a_key_with_too_many_partners_stops_the_join(op):
+@pytest.mark.parametrize("remedy, letters", [
+    ("{ 'join', on_error = 'dead_letter' }", 1),
+    ("{ 'join', within = '1s' }", 0)])
+def test_a_key_with_too_many_partners_stops_the_join(op, remedy, letters):
     op.apply(TOPICS)
-    op.send("b", *(at(i, key="bot") for i in range(10_001)))
+    op.send("b", *(at(i, key="bot") for i in range(10_033)))
     op.apply(pipeline("'join'"))
     error = op.status(state="failing")["error"]
-    assert 'offset 10000 of "b-0"' in error
+    assert 'offset 10032 of "b-0"' in error
     assert 'the key "bot" has too many partners' in error
-    op.apply(pipeline("{ 'join', on_error = 'dead_letter' }"))
-    op.status(state="running", lag=0, dead_letters=1)
+    op.apply(pipeline(remedy))
+    op.status(state="running", lag=0, dead_letters=letters)
 
 
 def test_a_busy_key_with_few_partners_does_not_stop_it(op):
@@ -389,6 +392,33 @@ def test_a_busy_key_with_few_partners_does_not_stop_it(op):
     op.apply(pipeline("{ 'join', within = '1s', grace = '0s' }"))
     settle(op, "p")
     assert len(op.read("out")) == 3
+
+
+def test_busy_keys_are_joined_while_the_timers_wait(op):
+    """Behind an earlier pipeline, no record of a backlog leaves the state."""
+    op.apply(declare(()) + "topics.early = {}")
+    Streams(4, keys=1, delay_ms=3000).send(
+        op, range(DAY_AGO, DAY_AGO + 12_000_000, 500))
+    op.apply(declare(within=1000, grace=3000) + """topics.early = {}
+      pipelines.first = { from = 'early', to = 'orders' }""")
+    streams.check(op, 1000)
+
+
+@pytest.mark.parametrize("before, after, pairs",
+                         [("1s", "1h", 200), ("1h", "1s", 21)])
+def test_a_busy_key_finds_its_partners_with_a_new_within(op, before, after,
+                                                         pairs):
+    config = pipeline("{ 'join', within = '%s', grace = '1h' }")
+    began = now_ms() - 60_000
+    op.apply(config % before)
+    op.send("a", *({"key": "k", "value": "1", "timestamp": began + i * 100}
+                   for i in range(199)))
+    earlier = op.status(records=199)["pid"]
+    op.apply(config % after)
+    op.pid(but=earlier)
+    op.send("a", {"key": "k", "value": "1", "timestamp": began + 19_900})
+    op.send("b", {"key": "k", "value": "2", "timestamp": began + 18_900})
+    assert op.status(records=201)["emitted"] == pairs
 
 
 def test_within_can_be_lowered_while_records_wait(op):
@@ -586,11 +616,19 @@ def test_the_plan_tries_a_join_on_both_sources(op):
     config = pipeline("{ 'join', by = 'id', unmatched = 'alone' }",
                       targets="{ 'out', 'alone' }")
     (op.path / "config.lua").write_text(config.replace("'id'", "'di'"))
-    assert '"di", which is in 0 of the last 3' in op.run("plan", code=2)
+    assert re.search('"di", which is in 0 of the last 3 .* order of `from`',
+                     op.run("plan", code=2))
     plan = op.apply(config)
     assert "tried on the last 3 records: 1 to out, 1 to alone" in plan
     assert "reads a backlog of 3 records" in plan
     assert "warning" not in plan
+
+
+def test_the_plan_counts_each_unmatched_record_of_a_key(op):
+    op.apply(TOPICS)
+    op.send("a", *(at(i * 2 * HOUR) for i in range(5)))
+    assert "5 to alone" in op.apply(pipeline(
+        "{ 'join', unmatched = 'alone' }", targets="{ 'out', 'alone' }"))
 
 
 def test_the_plan_says_that_it_has_run_only_some_timers(op):
