@@ -7,11 +7,12 @@ import time
 
 SOURCES = {"orders": 3, "payments": 2}  # with their partitions
 PAIRS = """select o.key, max(o.at, p.at), o.value, p.value
-  from r o join r p on o.key = p.key and abs(o.at - p.at) <= :within
+  from r o join r p on o.key = p.key
+    and p.at between o.at - :within and o.at + :within
   where o.topic = 'orders' and p.topic = 'payments'"""
 UNMATCHED = """select key, at, value from r o where topic = 'orders' and not
   exists (select 1 from r p where p.topic = 'payments' and p.key = o.key
-            and abs(o.at - p.at) <= :within)"""
+            and p.at between o.at - :within and o.at + :within)"""
 WINDOWS = """select key, at / :size * :size, at / :size * :size + :size,
   count(*), sum(value ->> 'n') from r group by 1, 2"""
 
