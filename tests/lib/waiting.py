@@ -12,10 +12,11 @@ def until(ready, seconds=60, *, pause=0.02, what="the condition", show=None,
 
     After `seconds`, it raises `error` with the values of the last attempt and
     the result of show(), such as a broker's log."""
-    deadline = time.monotonic() + seconds
+    first = time.monotonic()
     values = {}
     while True:
-        is_last = time.monotonic() >= deadline
+        began = time.monotonic()
+        is_last = began >= first + seconds
         try:
             if last := (record(ready, values) if is_last else ready()):
                 return last
@@ -23,7 +24,9 @@ def until(ready, seconds=60, *, pause=0.02, what="the condition", show=None,
             last = ignored
         if is_last:
             break
-        time.sleep(pause)
+        # Attempts that start a process would keep a core busy in a long wait.
+        now = time.monotonic()
+        time.sleep(max(pause, min(4 * (now - began), (now - first) / 4, 0.25)))
     lines = [f"not within {seconds} s: {what}", f"last value: {last!r}"]
     lines += [f"{name} = {value!r:.{LONGEST_VALUE}}"
               for name, value in values.items()]
