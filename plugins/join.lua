@@ -23,7 +23,8 @@ local grouping = require "lib.grouping"
 -- * Beyond a few KiB, a row's record is in the entry "ID#NAME".
 local ENTRY, ROW, BODY, SPAN = "<BjjjjHHs4s4s4", "<jBjs4s4", "<s4s4", "<jjj"
 local WORK = ENTRY .. "jj"
-local MARK_AT, INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 8, 4096, 32, 1000
+local LATEST_AT, MARK_AT = 10, 8
+local INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 4096, 32, 1000
 local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
@@ -364,10 +365,17 @@ return {
   end,
   on_due = function(name, packed)
     -- An earlier processor of this pipeline may have left other entries.
-    if type(packed) ~= "string" or byte(packed) ~= 1
-      or not name:find("^[%w._@-]+,[%w._-]+ ") then return end
-    local _, _, latest, _, last_id, _, _, left, right, spans, due, leaving =
-      unpack(WORK, packed)
+    local has_work = type(packed) == "string" and byte(packed) or 2
+    if has_work > 1 or not name:find("^[%w._@-]+,[%w._-]+ ") then return end
+    if has_work == 0 and is_late(unpack("<j", packed, LATEST_AT) + within + 1) then
+      return
+    end
+    local _, earliest, latest, alone, last_id, lefts, rights, left, right, spans, due,
+      leaving = unpack(has_work == 1 and WORK or ENTRY, packed)
+    if has_work == 0 or not is_late(leaving + within + 1) then -- `within` was raised
+      return store(name, 0, earliest, latest, alone, last_id, lefts, rights, left,
+        right, spans)
+    end
     local lowest = { time = latest, alone = NONE, bytes = 0 }
     left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
     if #left + #right > 0 or latest > leaving then

@@ -421,6 +421,33 @@ def test_a_busy_key_finds_its_partners_with_a_new_within(op, before, after,
     assert op.status(records=201)["emitted"] == pairs
 
 
+def test_waiting_records_get_a_raised_within(op):
+    config = pipeline("{ 'join', within = '%s', grace = '%s', "
+                      "unmatched = 'alone' }", targets="{ 'out', 'alone' }")
+    op.apply(config % ("1s", "7d"))
+    op.send("a", at(-72 * HOUR, key="gone"), at(0, key="first"))
+    op.send("b", at(0, key="second"))
+    op.status(records=3)
+    op.apply(config % ("2d", "0s"))
+    op.read("alone", 1)  # the timers have run
+    op.send("a", {"key": "second", "value": "1", "timestamp": now_ms()})
+    op.send("b", {"key": "first", "value": "1", "timestamp": now_ms()})
+    op.status(records=5, lag=0)
+    assert len(op.read("out")) == 2
+
+
+def test_windows_wait_for_the_records_of_a_higher_within(op):
+    op.apply(CHAIN % "2d")
+    op.send("a", at(0, key="old"))
+    earlier = op.status(records=1)["pid"]
+    op.apply(CHAIN % "1ms")
+    op.pid(but=earlier)
+    op.send("a", at(HOUR, key="new"))
+    op.status("short", records=1)
+    time.sleep(4)  # its window would close
+    assert op.values("d") == []
+
+
 def test_within_can_be_lowered_while_records_wait(op):
     config = pipeline("{ 'join', within = '%s', grace = '0s', "
                       "unmatched = 'alone' }", targets="{ 'out', 'alone' }")
