@@ -192,15 +192,18 @@ KEEPS_CONST = """#include <stdlib.h>
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(1800)
 def test_no_search_in_a_string_drops_const(tree):
     write(tree.root / "const.h", KEEPS_CONST)
     calls = re.compile(r"\b(bsearch|memchr|strr?chr|strpbrk|strstr)\(")
-    tree.run("gcc", "-std=c11", "-D_GNU_SOURCE", "-fsyntax-only",
-             "-Werror=discarded-qualifiers", "-include", "const.h",
-             f"-I{ROOT}/core", f"-I{ROOT}/build/gen", "-I/usr/include/lua5.4",
-             f"-I{ROOT}/build/deps/raft/usr/include",
-             *(path for path in ROOT.glob("core/**/*.c")
-               if calls.search(path.read_text())))
+    paths = [p for p in ROOT.glob("core/**/*.c") if calls.search(p.read_text())]
+    assert paths
+    for path in paths:
+        tree.run("gcc", "-std=c11", "-D_GNU_SOURCE", "-fsyntax-only",
+                 "-Werror=discarded-qualifiers", "-include", "const.h",
+                 f"-I{ROOT}/core", f"-I{ROOT}/build/gen",
+                 "-I/usr/include/lua5.4",
+                 f"-I{ROOT}/build/deps/raft/usr/include", path)
 
 
 @pytest.fixture
