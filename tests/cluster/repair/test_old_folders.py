@@ -206,6 +206,7 @@ def test_records_that_a_rolled_back_leader_has_replaced_are_kept(cluster):
     until("the record is safe", lambda: any(
         words in said(node) for node in cluster
         for words in ("and kept in", "both keep their records")))
+    complete.stop()  # so that no file is renamed meanwhile
     assert any(tail in file.read_bytes()
                for file in complete.data.glob("log/t-0/*"))
 
