@@ -5,9 +5,8 @@
 
 #include <time.h>
 
-/* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
- * while a machine sleeps, so waking up is not a jump. */
-static int64_t worker_read_wall_ms(struct worker *worker)
+/* CLOCK_BOOTTIME runs on while a machine sleeps, so waking up is not a jump. */
+int64_t worker_read_wall_ms(struct worker *worker)
 {
     int64_t wall_ms = input_now_ms();
     struct timespec up;

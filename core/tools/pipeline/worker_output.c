@@ -4,7 +4,6 @@
 
 #include "metadata/model/losses_core.h"
 #include "base/murmur2.h"
-#include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
 #include "wire/checkpoint_record.h"
 
@@ -149,19 +148,20 @@ static enum err worker_queue_checkpoint(struct worker *worker,
     struct record_header header = {STR_LIT(CHECKPOINT_HEADER),
                                    worker_checkpoint_text(worker, true, arena)};
 
-    return worker_output_add(worker->state_output,
-                             &(struct batch_record){.timestamp = input_now_ms(),
-                                                    .key = STR_LIT(""),
-                                                    .headers = &header,
-                                                    .headers_count = 1},
-                             0, WORKER_NOWHERE);
+    return worker_output_add(
+        worker->state_output,
+        &(struct batch_record){.timestamp = worker_read_wall_ms(worker),
+                               .key = STR_LIT(""),
+                               .headers = &header,
+                               .headers_count = 1},
+        0, WORKER_NOWHERE);
 }
 
 /* Sends the last value of each changed key, and all queued records. The state
  * comes last, because its checkpoint has the ends of the other outputs. */
 static enum err worker_flush(struct worker *worker, struct arena *arena)
 {
-    int64_t now_ms = input_now_ms();
+    int64_t now_ms = worker_read_wall_ms(worker);
     struct store_entry entry;
     enum err err = ERR_NONE;
 

@@ -223,6 +223,10 @@ int64_t worker_merge_advance(struct worker *worker);
 bool worker_is_tight(const struct worker *worker);
 /* The next record to handle. A commit covers all records before it. */
 struct checkpoint_mark worker_position_of(const struct merger_input *input);
+/* The time for timers, and for the worker's own records. It distrusts a large
+ * jump ahead, as retention does. A leader that has not seen the jump would
+ * reject such a record, and the next worker would trust the new time. */
+int64_t worker_read_wall_ms(struct worker *worker);
 /* After the script is loaded. STORE_NEVER if no entry has a time. */
 int64_t worker_next_due_ms(const struct worker *worker);
 

@@ -8,7 +8,6 @@
 #include "plugin/host/withheld_core.h"
 #include "plugin/route/letter_core.h"
 #include "plugin/tm/tm_log.h"
-#include "tools/cli/input.h"
 #include "tools/dlq/dlq_letter_core.h"
 
 #include <stdlib.h>
@@ -154,7 +153,7 @@ static enum err worker_add_letter(struct worker *worker,
         .partition = input->partition,
         .offset = input->offset,
         .timestamp_ms = input->timestamp_ms,
-        .now_ms = input_now_ms(),
+        .now_ms = worker_read_wall_ms(worker),
         .client_id = worker->context.client_id,
         .principal = worker->context.principal};
     struct arena arena = {0};
@@ -342,7 +341,7 @@ enum err worker_script_due(struct worker *worker)
     enum err err;
 
     worker_choose_source(worker, 0);
-    result = processor_on_due(worker->processor, input_now_ms());
+    result = processor_on_due(worker->processor, worker_read_wall_ms(worker));
     if (result.outcome == PROCESSOR_DONE) {
         return worker_apply(worker, &input, &result);
     }

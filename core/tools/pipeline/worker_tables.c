@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/units.h"
 #include "plugin/host/withheld_core.h"
-#include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
 #include "wire/checkpoint_record.h"
 #include <inttypes.h>
@@ -138,7 +137,7 @@ static enum err worker_table_open(struct worker_table *table, receiver_cb take)
  * it. Another worker commits it, which voids a mirrored checkpoint. */
 enum err worker_restore_state(struct worker *worker)
 {
-    struct batch_record mark = {.timestamp = input_now_ms(),
+    struct batch_record mark = {.timestamp = worker_read_wall_ms(worker),
                                 .key = STR_LIT("")};
     struct sender_partition_totals written;
     enum err err =
