@@ -43,8 +43,9 @@ static enum err worker_update_lookups(struct worker *worker)
     return worker_read_lookups(worker);
 }
 
-/* After a call: commits if the transaction is old or large. */
-static enum err worker_limit_transaction(struct worker *worker)
+/* After a call: commits if the transaction is old or large. Timers that run for
+ * so long count as a backlog. */
+static enum err worker_limit_transaction(struct worker *worker, bool is_timer)
 {
     int64_t now_ms = client_now_ms();
     size_t bytes =
@@ -56,7 +57,7 @@ static enum err worker_limit_transaction(struct worker *worker)
     }
     age_ms = now_ms - worker->begun_ms;
     return bytes >= WORKER_COMMIT_BYTES || age_ms >= WORKER_COMMIT_MS_BEHIND ||
-                   (age_ms >= WORKER_COMMIT_MS_MAX &&
+                   (age_ms >= WORKER_COMMIT_MS_MAX && !is_timer &&
                     !merger_is_behind(&worker->merger))
                ? worker_commit(worker)
                : ERR_NONE;
@@ -91,7 +92,8 @@ static enum err worker_handle(struct worker *worker, struct merger_input *input)
     }
     merger_pass(&worker->merger, input);
     worker->report.counters[WORKER_RECORDS]++;
-    return is_suspect ? worker_pass(worker) : worker_limit_transaction(worker);
+    return is_suspect ? worker_pass(worker)
+                      : worker_limit_transaction(worker, false);
 }
 
 /* Handles the records between two runs of the timers. */
@@ -156,7 +158,7 @@ static enum err worker_run_timers(struct worker *worker)
            (worker_next_due_ms(worker) <= safe_ms || worker_is_tight(worker));
          left--) {
         err = worker_script_due(worker);
-        err = err ? err : worker_limit_transaction(worker);
+        err = err ? err : worker_limit_transaction(worker, true);
     }
     return err;
 }
