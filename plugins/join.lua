@@ -169,7 +169,26 @@ local function store(name, due_min, earliest, latest, alone, last_id, lefts, rig
     alone, last_id, lefts, rights, left, right, spans, due, leaving), due)
 end
 
-local visit
+-- Adds the record to a side. If that is large, the record gets its own entry.
+---@param name string
+---@param side string
+---@param last_id integer
+---@param record tidemark.Record
+---@param is_alone boolean? # whether it may leave as unmatched
+---@return string side
+---@return integer last_id
+local function append_row(name, side, last_id, record, is_alone)
+  local json, rest, id = own_json, own_rest, 0
+  if is_alone then rest = pack_text(record.key) .. pack_rest(record, json) end
+  if #side + #json + #rest > INLINE_BYTES then
+    id, last_id = last_id + 1, last_id + 1
+    set(id .. "#" .. name, pack(BODY, json, rest))
+    json, rest = "", ""
+  end
+  return side .. pack(ROW, own_time, is_alone and 1 or 0, id, json, rest), last_id
+end
+
+local visit -- a bucket is an entry too, but has no buckets
 
 -- Pairs the record with the rows in its key's buckets.
 ---@param name string # of the key's entry
@@ -227,17 +246,10 @@ function visit(name, record, is_bucket)
     if count >= WAITING_MAX then
       refuse_key(own_key, ("%d records of %s are waiting"):format(count, record.topic))
     end
-    local json, rest, mark, id = own_json, own_rest, 0, 0
-    if unmatched and is_first and paired_bytes == 0 then
-      rest, mark = pack_text(record.key) .. pack_rest(record, json), 1
-      if own_time < alone then alone = own_time end
-    end
-    if #own + #json + #rest > INLINE_BYTES then
-      id, last_id = last_id + 1, last_id + 1
-      set(id .. "#" .. name, pack(BODY, json, rest))
-      json, rest = "", ""
-    end
-    own, count = own .. pack(ROW, own_time, mark, id, json, rest), count + 1
+    local is_alone = unmatched and is_first and paired_bytes == 0
+    if is_alone and own_time < alone then alone = own_time end
+    own, last_id = append_row(name, own, last_id, record, is_alone)
+    count = count + 1
   end
   if not is_lower then count, others, own, other = others, count, other, own end
   store(name, 0, earliest, latest, alone, last_id, count, others, own, other, spans)
