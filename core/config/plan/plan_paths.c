@@ -354,7 +354,9 @@ static const char *paths_find_remedy(const struct look_plugin *plugin,
     if (strncmp(path.ptr, "value.", strlen("value.")) == 0) {
         return "its paths begin inside the value, so remove \"value.\"";
     }
-    return plugin_program_manifest(plugin->program)->nests_sources
+    /* `join` takes one path for both sources, or one for each. */
+    return plugin_program_manifest(plugin->program)->nests_sources &&
+                   plugin->asked.count > 1
                ? "check the spelling, and that the paths have the order of "
                  "`from`"
                : "check the spelling";

@@ -182,6 +182,20 @@ def test_a_window_waits_for_a_paused_pipeline_before_it(op):
     assert json.loads(op.values("out", 1)[0])["count"] == 2
 
 
+@pytest.mark.slow
+def test_the_log_names_the_pipeline_that_a_window_waits_for(op):
+    op.apply(pipeline("{ 'window', size = '1s', grace = '2s' }", "'b'") + """
+      pipelines.first = { from = 'a', to = 'b', paused = true }""")
+    record = {"value": "1", "timestamp": now_ms()}
+    op.send("a", record)
+    op.send("b", record)
+
+    def is_logged():
+        return 'wait for those of the pipeline "first"' in op.broker.log()
+
+    until(is_logged, 60)
+
+
 def wait_for_total(op, total):
     def has_all():
         return sum(json.loads(v)["sum"] for v in op.values("e")) == total
@@ -643,7 +657,11 @@ def test_the_plan_tries_a_join_on_both_sources(op):
     config = pipeline("{ 'join', by = 'id', unmatched = 'alone' }",
                       targets="{ 'out', 'alone' }")
     (op.path / "config.lua").write_text(config.replace("'id'", "'di'"))
-    assert re.search('"di", which is in 0 of the last 3 .* order of `from`',
+    assert ('"di", which is in 0 of the last 3 records: check the spelling\n'
+            in op.run("plan", code=2))
+    (op.path / "config.lua").write_text(
+        config.replace("'id'", "{ 'di', 'id' }"))
+    assert re.search('"di", which is in 0 of the 2 .* order of `from`',
                      op.run("plan", code=2))
     plan = op.apply(config)
     assert "tried on the last 3 records: 1 to out, 1 to alone" in plan
