@@ -23,11 +23,13 @@ local grouping = require "lib.grouping"
 -- * Beyond a few KiB, a row's record is in the entry "ID#NAME".
 local ENTRY, ROW, BODY, SPAN = "<BjjjjHHs4s4s4", "<jBjs4s4", "<s4s4", "<jjj"
 local WORK = ENTRY .. "jj"
-local LATEST_AT, MARK_AT = 10, 8
-local INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 4096, 32, 1000
+local MARK_AT, INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 8, 4096, 32, 1000
 local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
+local BUCKETS_MAX = 10000
+local TOO_WIDE = '`within` was raised too far for the many waiting records of the key \z
+  %s. Set it back until they have left, or rewind the pipeline and delete its state'
 local pack, unpack, byte = string.pack, string.unpack, string.byte
 local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
 local emit, NULL = tm.emit, tm.NULL
@@ -95,9 +97,15 @@ local function json_of(record)
 end
 
 ---@param key string
+---@return string
+local function quote(key)
+  return ("%q"):format(key:sub(1, 80))
+end
+
+---@param key string
 ---@param reason string
 local function refuse_key(key, reason)
-  error(TOO_MANY:format(("%q"):format(key:sub(1, 80)), reason), 0)
+  error(TOO_MANY:format(quote(key), reason), 0)
 end
 
 -- The record of the present call.
@@ -148,7 +156,7 @@ end
 -- Unmatched rows leave on time. Others wait for each other, for up to `within`,
 -- so that a pair needs only one timer, which has no work.
 ---@param name string
----@param due_min integer # later than its timer, also if `within` was lowered
+---@param due_min integer # later than its timer, if that has left some rows for the next
 ---@param earliest integer
 ---@param latest integer
 ---@param alone integer
@@ -163,7 +171,7 @@ local function store(name, due_min, earliest, latest, alone, last_id, lefts, rig
   local leaving = earliest + within < latest and earliest + within or latest
   if alone < leaving then leaving = alone end
   local has_work = leaving < latest or alone < NONE or last_id > 0
-  local due = leaving + within + 1
+  local due = leaving + 1 -- env.retention adds `within`
   if due < due_min then due = due_min end
   set(name, pack(has_work and WORK or ENTRY, has_work and 1 or 0, earliest, latest,
     alone, last_id, lefts, rights, left, right, spans, due, leaving), due)
@@ -200,8 +208,12 @@ local function visit_buckets(name, spans, record)
   local other_spans, lowest, highest = "", own_time, own_time
   for at = 1, #spans, SPAN:packsize() do
     local width, from, to = unpack(SPAN, spans, at)
-    for number = math.max(from, own_time - within) // width,
-      math.min(to, own_time + within) // width do
+    local number_min = math.max(from, own_time - within) // width
+    local number_max = math.min(to, own_time + within) // width
+    if number_max - number_min > BUCKETS_MAX then
+      error(TOO_WIDE:format(quote(own_key)), 0)
+    end
+    for number = number_min, number_max do
       local bucket = width .. "@" .. number .. "@" .. name
       if bucket ~= own then visit(bucket, nil, true) end
     end
@@ -346,11 +358,12 @@ return {
       doc = "The target for records of the first source without a partner" },
   },
   init = function(options, env)
-    within, unmatched, env.grace = options.within, options.unmatched, options.grace
+    within, unmatched = options.within, options.unmatched
+    env.retention, env.grace = within, options.grace
     paths, bucket_ms = check_paths(options.by), math.max(within, WIDTH_MIN)
     if not env.sources then return end
     take_topics(env.sources, env.targets)
-    if unmatched then env.delays[unmatched] = within + 1 end
+    if unmatched then env.delays[unmatched] = 1 end
   end,
   on_record = function(record)
     local topic, time = record.topic, grouping.time_of(record)
@@ -358,8 +371,8 @@ return {
       error("join needs a pipeline with two sources; `tidemark plan` tries it", 0)
     end
     if time + 2 * within + 1 < time then return grouping.too_far_ahead() end
-    -- Its earliest partner would have been due at this time.
-    if is_late(time + 1) then return grouping.late(time) end
+    local earliest_partner = time > within and time - within or 0
+    if is_late(earliest_partner + 1) then return grouping.late(time) end
     is_first, is_lower = topic == first, topic == lower
     local path = paths and paths[is_first and 1 or 2]
     local key, reason, bytes = grouping.key_of(record, path)
@@ -377,17 +390,10 @@ return {
   end,
   on_due = function(name, packed)
     -- An earlier processor of this pipeline may have left other entries.
-    local has_work = type(packed) == "string" and byte(packed) or 2
-    if has_work > 1 or not name:find("^[%w._@-]+,[%w._-]+ ") then return end
-    if has_work == 0 and is_late(unpack("<j", packed, LATEST_AT) + within + 1) then
-      return
-    end
-    local _, earliest, latest, alone, last_id, lefts, rights, left, right, spans, due,
-      leaving = unpack(has_work == 1 and WORK or ENTRY, packed)
-    if has_work == 0 or not is_late(leaving + within + 1) then -- `within` was raised
-      return store(name, 0, earliest, latest, alone, last_id, lefts, rights, left,
-        right, spans)
-    end
+    if type(packed) ~= "string" or byte(packed) ~= 1
+      or not name:find("^[%w._@-]+,[%w._-]+ ") then return end
+    local _, _, latest, _, last_id, _, _, left, right, spans, due, leaving =
+      unpack(WORK, packed)
     local lowest = { time = latest, alone = NONE, bytes = 0 }
     left, right = expire(name, left, leaving, lowest), expire(name, right, leaving, lowest)
     if #left + #right > 0 or latest > leaving then

@@ -98,6 +98,8 @@
 ---@field delays table<string, integer>
 ---A processor's, to set: how long after its time an entry is due, in ms.
 ---@field grace integer?
+---A processor's, to set: the ms that are added to the time of each entry.
+---@field retention integer?
 ---True in `plugin check` without any options.
 ---@field check boolean?
 

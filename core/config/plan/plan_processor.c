@@ -263,7 +263,7 @@ static bool probe_take_record(struct look_feed *feed,
     probe_note_order(
         &probe->order, input,
         result.notes.asked_due_ms > 0
-            ? processor_add_grace(probe->processor, result.notes.asked_due_ms)
+            ? processor_due_ms(probe->processor, result.notes.asked_due_ms)
             : 0);
     for (int32_t i = 0; i < result.emits_count; i++) {
         probe->out->keeps_times[result.emits[i].target] |=
@@ -302,9 +302,8 @@ static void probe_run_timers(struct probe *probe)
            store_first_due(probe->state, &due)) {
         struct arena arena = {0};
         struct store_entry deleted = {.key = arena_str(&arena, due.key)};
-        struct processor_result result =
-            processor_on_due(probe->processor,
-                             processor_add_grace(probe->processor, due.due_ms));
+        struct processor_result result = processor_on_due(
+            probe->processor, processor_due_ms(probe->processor, due.due_ms));
 
         probe->out->timers++;
         goes_on = probe_count(probe, &result, true);

@@ -334,19 +334,20 @@ static void load_complain_of_list(lua_State *lua, struct plugin_load *load)
     }
 }
 
-/* Reads what init() has put into env.grace. env is at the top. */
-static void load_read_grace(lua_State *lua, const struct plugin_spec *spec)
+/* Reads a duration that init() has put into env, which is at the top. */
+static int64_t load_read_ms(lua_State *lua, const struct plugin_spec *spec,
+                            const char *name)
 {
-    struct plugin *plugin = container_of(vm_of(lua), struct plugin, vm);
+    int64_t ms;
 
-    if (lua_getfield(lua, -1, "grace") != LUA_TNIL &&
+    if (lua_getfield(lua, -1, name) != LUA_TNIL &&
         (!lua_isinteger(lua, -1) || lua_tointeger(lua, -1) < 0)) {
-        luaL_error(lua,
-                   "%s: env.grace takes milliseconds, such as env.grace = 5000",
-                   spec->files[0].name.ptr);
+        luaL_error(lua, "%s: env.%s takes milliseconds, such as env.%s = 5000",
+                   spec->files[0].name.ptr, name, name);
     }
-    plugin->grace_ms = lua_tointeger(lua, -1);
+    ms = lua_tointeger(lua, -1);
     lua_pop(lua, 1);
+    return ms;
 }
 
 /* Reads what init() has put into env.delays. env is at the top. */
@@ -400,7 +401,10 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
             lua_error(lua);
         }
         if (load->manifest.kind_id == PLUGIN_PROCESSOR) {
-            load_read_grace(lua, load->spec);
+            struct plugin *plugin = container_of(vm_of(lua), struct plugin, vm);
+
+            plugin->grace_ms = load_read_ms(lua, load->spec, "grace");
+            plugin->retention_ms = load_read_ms(lua, load->spec, "retention");
             load_read_delays(lua, load->spec);
         }
     }

@@ -24,6 +24,7 @@ struct plugin {
     bool ran_out_of_memory; /* since plugin_is_clogged() */
     int64_t delays_ms[PIPELINE_TARGETS_MAX]; /* of env.delays */
     int64_t grace_ms;                        /* of env.grace */
+    int64_t retention_ms;                    /* of env.retention */
 };
 
 /* The processor time for a call with so many records and bytes. An assignor's

@@ -43,6 +43,7 @@ enum err processor_open(const struct processor_options *options,
     (*out)->plugin = plugin;
     (*out)->context_ref = LUA_NOREF;
     (*out)->call.options = *options;
+    (*out)->call.retention_ms = plugin->retention_ms;
     (*out)->call.needs_value =
         plugin_program_manifest(options->program)->api >= 2;
     for (int32_t i = 0; i < count; i++) {
@@ -69,11 +70,10 @@ int64_t processor_delay_ms(const struct processor *processor, int32_t target)
     return processor->plugin->delays_ms[target];
 }
 
-int64_t processor_add_grace(const struct processor *processor, int64_t due_ms)
+int64_t processor_due_ms(const struct processor *processor, int64_t entry_ms)
 {
-    int64_t grace_ms = processor->plugin->grace_ms;
-
-    return due_ms > STORE_NEVER - grace_ms ? STORE_NEVER : due_ms + grace_ms;
+    return store_add_ms(store_add_ms(entry_ms, processor->call.retention_ms),
+                        processor->plugin->grace_ms);
 }
 
 /* Pushes on_record and its two arguments. */
@@ -322,7 +322,8 @@ struct processor_result processor_on_due(struct processor *processor,
     struct store *state = processor->call.options.state;
 
     must(store_first_due(state, &processor->call.due));
-    store_advance(state, processor->call.due.due_ms);
+    store_advance(state, store_add_ms(processor->call.due.due_ms,
+                                      processor->call.retention_ms));
     if (processor->plugin->hook_refs[PLUGIN_ON_DUE] == LUA_REFNIL) {
         store_set(state, &(struct store_entry){.key = processor->call.due.key});
         return (struct processor_result){.outcome = PROCESSOR_DONE};

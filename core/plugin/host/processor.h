@@ -48,9 +48,10 @@ void processor_close(struct processor *processor);
 int64_t processor_delay_ms(const struct processor *processor, int32_t target);
 
 /* The time of the clock at which an entry with this time is due: later by the
- * script's env.grace. The state has only the entries' own times, so a new grace
- * holds for all of them, and leaves late what was late. */
-int64_t processor_add_grace(const struct processor *processor, int64_t due_ms);
+ * script's env.retention and env.grace. The state has only the entries' own
+ * times, so new values apply to all of them. Its time includes the retention,
+ * but not the grace. */
+int64_t processor_due_ms(const struct processor *processor, int64_t entry_ms);
 
 /* Calls on_record. */
 struct processor_result

@@ -95,7 +95,7 @@ int trial_advance(lua_State *lua)
     it->clock_ms += MIN(ms, INT64_MAX - it->clock_ms);
     lua_newtable(lua);
     while (store_first_due(it->run.state, &due)) {
-        int64_t due_ms = processor_add_grace(it->run.processor, due.due_ms);
+        int64_t due_ms = processor_due_ms(it->run.processor, due.due_ms);
         struct processor_result result;
 
         if (due_ms > it->clock_ms) {

@@ -47,6 +47,8 @@ static const struct plugin_record_field types_env[] = {
      "A processor's, to fill: how old on_due's output to a target is, in ms."},
     {"grace", "integer?",
      "A processor's, to set: how long after its time an entry is due, in ms."},
+    {"retention", "integer?",
+     "A processor's, to set: the ms that are added to the time of each entry."},
     {"check", "boolean?", "True in `plugin check` without any options."},
     {NULL, NULL, NULL},
 };

@@ -51,6 +51,13 @@ void store_advance(struct store *store, int64_t due_ms);
 /* The highest such time, or STORE_NO_TIME. It never goes back. */
 int64_t store_time_ms(const struct store *store);
 
+/* A time plus a duration, and at most STORE_NEVER. */
+static inline int64_t store_add_ms(int64_t time_ms, int64_t duration_ms)
+{
+    return time_ms > STORE_NEVER - duration_ms ? STORE_NEVER
+                                               : time_ms + duration_ms;
+}
+
 size_t store_count(const struct store *store);
 /* The memory of the entries with their overhead. It depends only on the present
  * entries, so a restored state has the size that it had before. */

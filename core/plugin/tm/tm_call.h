@@ -12,8 +12,9 @@ enum { TM_CALL_LOOKUPS_MAX = 8 };
 
 struct tm_call {
     struct processor_options options;
-    bool needs_value; /* the script has api = 2 */
-    bool asks_late;   /* its source has tm.state.is_late */
+    bool needs_value;     /* the script has api = 2 */
+    bool asks_late;       /* its source has tm.state.is_late */
+    int64_t retention_ms; /* of env.retention */
     struct sites sites;
     struct processor_notes notes;
     struct batch_record defaults; /* for the parts that an emit leaves out */

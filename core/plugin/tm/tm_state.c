@@ -88,7 +88,8 @@ static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
 static bool tm_state_note_late(struct tm_call *call, int64_t due_ms)
 {
     int64_t time_ms = store_time_ms(call->options.state);
-    bool is_late = time_ms != STORE_NO_TIME && due_ms <= time_ms;
+    bool is_late = time_ms != STORE_NO_TIME &&
+                   store_add_ms(due_ms, call->retention_ms) <= time_ms;
 
     call->notes.is_late |= is_late && str_is_null(call->due.key);
     return is_late;
@@ -143,8 +144,10 @@ static int tm_state_set(lua_State *lua)
                           (int)bytes_max);
     }
     tm_state_check_timer(lua, call, &entry);
-    (void)tm_state_note_late(call, str_is_null(entry.value) ? STORE_NEVER
-                                                            : entry.due_ms);
+    /* A script that asks has decided for itself whether the record is late. */
+    if (!call->asks_late && !str_is_null(entry.value)) {
+        (void)tm_state_note_late(call, entry.due_ms);
+    }
     tm_call_add_time(lua, entry.key.len + entry.value.len);
     store_set(state, &entry);
     if (store_bytes(state) > before_bytes) {

@@ -233,8 +233,7 @@ enum err worker_checkpoint_note_output(struct worker_output *output)
                                   : worker_fail_for_cuts(output->worker, &cuts);
 }
 
-/* Until the script is loaded, the time of the last checkpoint stands. Restored
- * entries keep a higher delay, such as that of a join's earlier `within`. */
+/* Until the script is loaded, the time of the last checkpoint stands. */
 static int64_t worker_pending_ms(const struct worker *worker, int32_t output)
 {
     struct store_entry first;
@@ -251,9 +250,6 @@ static int64_t worker_pending_ms(const struct worker *worker, int32_t output)
     if (delay_ms == 0) {
         return 0;
     }
-    if (first.due_ms <= worker->state.last_due_ms) {
-        delay_ms = MAX(delay_ms, worker->outputs[output].earlier_delay_ms);
-    }
     return first.due_ms > delay_ms ? first.due_ms - delay_ms : 1;
 }
 
@@ -261,15 +257,8 @@ void worker_checkpoint_note_script(struct worker *worker)
 {
     for (int32_t i = 0; worker->has_checkpoints && i < worker->targets_count;
          i++) {
-        struct worker_output *output = &worker->outputs[i];
-        struct store_entry first;
-
-        if (output->ends.pending_ms > 0 &&
-            store_first_due(worker->state.store, &first)) {
-            output->earlier_delay_ms = first.due_ms - output->ends.pending_ms;
-        }
         worker->needs_checkpoint |=
-            worker_pending_ms(worker, i) != output->ends.pending_ms;
+            worker_pending_ms(worker, i) != worker->outputs[i].ends.pending_ms;
     }
 }
 

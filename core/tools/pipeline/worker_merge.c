@@ -66,7 +66,7 @@ int64_t worker_next_due_ms(const struct worker *worker)
     struct store_entry entry;
 
     return store_first_due(worker->state.store, &entry)
-               ? processor_add_grace(worker->processor, entry.due_ms)
+               ? processor_due_ms(worker->processor, entry.due_ms)
                : STORE_NEVER;
 }
 

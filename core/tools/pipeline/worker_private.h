@@ -55,9 +55,8 @@ struct worker_output {
     size_t batch_bytes_max;       /* only of a target */
     int64_t emitted;              /* since the last commit */
     struct checkpoint_topic ends; /* without partitions if it is missing */
-    int64_t earlier_delay_ms; /* of the script that wrote the restored state */
-    bool has_plugins;         /* so the offsets of its records may be unknown */
-    bool is_forced;           /* it is a copy that was promoted with --force */
+    bool has_plugins; /* so the offsets of its records may be unknown */
+    bool is_forced;   /* it is a copy that was promoted with --force */
 };
 
 /* A topic that the worker holds in memory: its state, or a lookup. */
@@ -68,8 +67,7 @@ struct worker_table {
     struct lookup_table *rows; /* of a lookup */
     struct schema_lookup schemas;
     bool has_logged_withheld;
-    int64_t last_due_ms; /* the highest time of a restored entry */
-    char *checkpoint;    /* of the state's last record with the empty key */
+    char *checkpoint; /* of the state's last record with the empty key */
 };
 
 /* The facts that the broker has not heard yet. */

@@ -41,9 +41,6 @@ static bool worker_take_state(void *arg, const struct receiver_record *record)
     if (!str_is_null(entry.key)) {
         store_load(table->store, &entry);
     }
-    if (entry.due_ms != STORE_NEVER) {
-        table->last_due_ms = MAX(table->last_due_ms, entry.due_ms);
-    }
     return worker_table_has_room(table);
 }
 

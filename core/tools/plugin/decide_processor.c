@@ -87,8 +87,7 @@ void decide_processor_run_timer(struct decide *decide)
 
     must(store_first_due(decide->dry_run.state, &due));
     decision.key = arena_str(&decide->arena, due.key);
-    decision.due_ms =
-        processor_add_grace(decide->dry_run.processor, due.due_ms);
+    decision.due_ms = processor_due_ms(decide->dry_run.processor, due.due_ms);
     result = processor_on_due(decide->dry_run.processor, decision.due_ms);
     decide->spent_ns += watchdog_now_ns() - begun_ns;
     if (result.outcome != PROCESSOR_DONE) {

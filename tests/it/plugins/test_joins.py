@@ -291,6 +291,7 @@ def test_a_removed_delay_releases_the_windows_behind_it(op):
       for rest in (".other = 5", ".out = -1", "[1] = 5", ".out = '1s'")),
     *((f"env.grace = {value}", "env.grace takes milliseconds")
       for value in ("-1", "'1s'", "0.5")),
+    ("env.retention = -1", "env.retention takes milliseconds"),
     ("env.delays[env.targets[1]] = 5", "if env.targets then")])
 def test_a_wrong_delay_or_grace_is_refused(tmp_path, line, words):
     (tmp_path / "plugins").mkdir()
@@ -450,16 +451,40 @@ def test_waiting_records_get_a_raised_within(op):
     assert len(op.read("out")) == 2
 
 
-def test_windows_wait_for_the_records_of_a_higher_within(op):
+def test_a_lowered_within_releases_the_waiting_records_in_order(op):
     op.apply(CHAIN % "2d")
-    op.send("a", at(0, key="old"))
-    earlier = op.status(records=1)["pid"]
-    op.apply(CHAIN % "1ms")
-    op.pid(but=earlier)
+    op.send("a", *(at(ms) for ms in range(1500)))
+    op.status(records=1500)
+    op.apply(CHAIN % "1s")
     op.send("a", at(HOUR, key="new"))
-    op.status("short", records=1)
-    time.sleep(4)  # its window would close
-    assert op.values("d") == []
+    wait_for_total(op, 1501)
+    settle(op, "p")
+
+
+def test_a_lowered_within_makes_no_new_record_count_as_late(op):
+    config = pipeline("{ 'join', within = '%s', grace = '%s', "
+                      "unmatched = 'alone' }", targets="{ 'out', 'alone' }")
+    op.apply(config % ("3d", "0s"))
+    op.send("a", at(-60 * HOUR, key="gone"), at(0))
+    op.read("alone", 1)  # the timers have run
+    earlier = op.status(records=2)["pid"]
+    op.apply(config % ("1s", "7d"))
+    op.pid(but=earlier)
+    op.send("a", at(20 * HOUR))
+    assert op.status(records=3)["late"] == 0
+
+
+def test_a_within_that_is_raised_too_far_for_a_key_stops_the_join(op):
+    config = pipeline("{ 'join', within = '%s', grace = '7d' }")
+    op.apply(config % "1s")
+    op.send("a", *(at(-hours * HOUR) for hours in range(40, 0, -1)))
+    earlier = op.status(records=40)["pid"]
+    op.apply(config % "7d")
+    op.pid(but=earlier)
+    op.send("b", at(-HOUR))
+    assert "`within` was raised too far" in op.status(state="failing")["error"]
+    op.apply(config % "1s")
+    op.read("out", 1)
 
 
 def test_within_can_be_lowered_while_records_wait(op):
