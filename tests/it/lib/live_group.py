@@ -45,6 +45,7 @@ class LiveGroup:
         self.running = {}  # the protocol of each running Member
         self.all = []      # also those that have ended
         self.written, self.numbers = [], itertools.count()
+        self.writer_lock = threading.Lock()
 
     def __enter__(self):
         return self
@@ -69,8 +70,13 @@ class LiveGroup:
         return member
 
     def leave(self, member):
-        del self.running[member]
-        assert member.leave(PATIENCE) == 0, member.errors
+        with contextlib.ExitStack() as stack:
+            # After the signal, kcat commits a record that it does not print.
+            if member.client is clients.KCAT:
+                stack.enter_context(self.writer_lock)
+                self.wait_read()
+            del self.running[member]
+            assert member.leave(PATIENCE) == 0, member.errors
 
     def kill(self, member):
         del self.running[member]
@@ -158,7 +164,8 @@ class LiveGroup:
         def run():
             try:
                 while not stop.wait(0.2):
-                    self.write()
+                    with self.writer_lock:
+                        self.write()
             except Exception as error:
                 errors.append(error)
 
