@@ -28,8 +28,8 @@ local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
   field, or lower `within`'
 local BUCKETS_MAX = 10000
-local TOO_WIDE = '`within` was raised too far for the many waiting records of the key \z
-  %s. Set it back until they have left, or rewind the pipeline and delete its state'
+local TOO_WIDE = '`within` was raised too far for the waiting records of the key \z
+  %s. Raise it less, or rewind the pipeline and delete its state'
 local pack, unpack, byte = string.pack, string.unpack, string.byte
 local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
 local emit, NULL = tm.emit, tm.NULL
