@@ -49,8 +49,8 @@ int64_t processor_delay_ms(const struct processor *processor, int32_t target);
 
 /* The time of the clock at which an entry with this time is due: later by the
  * script's env.retention and env.grace. The state has only the entries' own
- * times, so new values apply to all of them. Its time includes the retention,
- * but not the grace. */
+ * times, so new values apply to all of them. store_time_ms() includes the
+ * retention, but not the grace. */
 int64_t processor_due_ms(const struct processor *processor, int64_t entry_ms);
 
 /* Calls on_record. */
