@@ -43,8 +43,8 @@ static enum err worker_update_lookups(struct worker *worker)
     return worker_read_lookups(worker);
 }
 
-/* After a call: commits if the transaction is old or large. Timers that run for
- * so long count as a backlog. */
+/* After a call: commits if the transaction is old or large. A long run of
+ * timers counts as a backlog. */
 static enum err worker_limit_transaction(struct worker *worker, bool is_timer)
 {
     int64_t now_ms = client_now_ms();
