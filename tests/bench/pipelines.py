@@ -4,7 +4,9 @@ cost while it is idle.
 Each broker runs on the first core, and each worker on the last."""
 import contextlib
 import dataclasses
+import itertools
 import json
+import operator
 import os
 import pathlib
 import re
@@ -12,7 +14,7 @@ import signal
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 import apache_kafka
 import ask
@@ -46,6 +48,7 @@ SCRIPTS = {
     end }"""}
 CONFIG = """topics = { source = {}, target = {} }
 pipelines = { job = { from = "source", to = "target", processor = "job" } }"""
+Samples = dict[str, list[float]]  # by the name of the job
 
 
 class Broker(validators.Broker):
@@ -115,13 +118,6 @@ class Job:
                              2 * WARM_S):
             progress(f"{self.name} was still warming up: raise WARM")
 
-    def turns(self) -> dict[str, list[float]]:
-        self.pin()
-        progress(f"measuring {self.name}")
-        os.sync()
-        return {figure: [self.measure(figure)[figure] for _ in range(PAIRS)]
-                for figure in RECORDS}
-
 
 class Kafka(brokers.Kafka):
     def command(self) -> list[str]:
@@ -131,55 +127,83 @@ class Kafka(brokers.Kafka):
 
 
 @contextlib.contextmanager
-def streams(kafka: Kafka, job: str, name: str,
-            names: tuple[str, ...]) -> Iterator[int]:
-    """Runs JOB.java with the settings of STREAMS[name], and gives its pid."""
-    java, _only_quick_compiler, *program = apache_kafka.load_program(job)
+def streams(kafka: Kafka, ours: Job, java_class: str,
+            name: str) -> Iterator[Job]:
+    """Runs our job in Streams with the settings of STREAMS[name], warmed up."""
+    names = tuple(f"{part}{STREAMS[name]}" for part in ours.names)
+    for topic in names[:-1]:
+        ask.create_topic(kafka.port, topic, RETENTION)
+        ask.wait_for_leader(kafka.port, topic)
+    java, _only_quick_compiler, *program = apache_kafka.load_program(java_class)
     with open(TMP / "streams.log", "ab") as log:
         process = subprocess.Popen(
-            [java, *program, kafka.boot, *names, TMP / f"streams-{job}",
+            [java, *program, kafka.boot, *names, TMP / f"streams-{java_class}",
              str(STREAMS[name])], stdout=log, stderr=log)
     try:
-        yield process.pid
+        job = type(ours)(name, kafka.boot, [kafka.pid, process.pid], names)
+        job.warm_up()
+        yield job
     finally:
         process.kill()
         process.wait()
 
 
-def measure_streams(kafka: Kafka, name: str) -> dict[str, list[float]]:
-    names = tuple(f"{part}{STREAMS[name]}"
-                  for part in ("source", "target", "group"))
-    for topic in names[:2]:
-        ask.create_topic(kafka.port, topic, RETENTION)
-        ask.wait_for_leader(kafka.port, topic)
-    with streams(kafka, "Rekey", name, names) as pid:
-        job = Job(name, kafka.boot, [kafka.pid, pid], names)
-        job.warm_up()
-        return job.turns()
+def rounds(ours: Job, java_class: str) -> Generator[list[Job], None, None]:
+    """Yields the jobs that take turns. Only one Streams runs at a time."""
+    if not WITH_KAFKA:
+        yield [ours]
+        return
+    with contextlib.closing(Kafka()) as kafka:
+        kafka.start()
+        for name in STREAMS:
+            with streams(kafka, ours, java_class, name) as job:
+                yield [ours, job]
 
 
-def row(title: str, samples: dict[str, list[float]], missed: list[str]) -> Row:
+def take_turns(ours: Job, java_class: str,
+               figures: list[str]) -> dict[str, Samples]:
+    """Returns the samples of each figure, and under "ratio" those of our rate
+    to the other's. A machine's speed drifts, so a ratio is from one turn."""
+    found: dict[str, Samples] = {figure: {} for figure in (*figures, "ratio")}
+    with contextlib.closing(rounds(ours, java_class)) as all_rounds:
+        for jobs in all_rounds:
+            progress(f"measuring {' and '.join(job.name for job in jobs)}")
+            os.sync()
+            for figure, _, job in itertools.product(figures, range(PAIRS),
+                                                    jobs):
+                job.pin()
+                found[figure].setdefault(job.name, []).append(
+                    job.measure(figure)[figure])
+            rates = found["rate"]
+            for job in jobs[1:]:
+                found["ratio"][job.name] = list(map(
+                    operator.truediv, rates[OURS][-PAIRS:], rates[job.name]))
+    return found
+
+
+def row(title: str, samples: Samples, missed: list[str]) -> Row:
     return Row({"figure": title, **{
         name: spread(samples[name]) if name in samples else ""
         for name in (OURS, *STREAMS)}}, samples, missed)
 
 
+def ratio_rows(ratios: Samples) -> Iterator[Row]:
+    if ratios:
+        yield row("ratio of Tidemark's rate to it", ratios, [
+            f"rate >= {RATIO_MIN} x {name}" for name, turns in ratios.items()
+            if statistics.median(turns) < RATIO_MIN])
+
+
 def compare() -> Iterator[Row]:
     with running("rekey") as broker:
-        found = {OURS: Job(OURS, broker.boot, [broker.pid, broker.worker()], (
-            "source", "target", "tidemark.pipeline.job")).turns()}
-    if WITH_KAFKA:
-        with contextlib.closing(Kafka()) as kafka:
-            kafka.start()
-            found |= {name: measure_streams(kafka, name) for name in STREAMS}
-    rates, delays = ({name: turns[figure] for name, turns in found.items()}
-                     for figure in RECORDS)
-    goals = {short(RATE_MIN): RATE_MIN, **{
-        f"{RATIO_MIN} x {name}": RATIO_MIN * statistics.median(rates[name])
-        for name in rates if name != OURS}}
+        ours = Job(OURS, broker.boot, [broker.pid, broker.worker()],
+                   ("source", "target", "tidemark.pipeline.job"))
+        found = take_turns(ours, "Rekey", list(RECORDS))
+    rates, delays = found["rate"], found["p99_ms"]
+    is_slow = statistics.median(rates[OURS]) < RATE_MIN
     yield row("records a second", rates,
-              [f"rate >= {goal}" for goal, least in goals.items()
-               if statistics.median(rates[OURS]) < least])
+              [f"rate >= {short(RATE_MIN)}"] if is_slow else [])
+    yield from ratio_rows(found["ratio"])
     yield row("from ack to output, p99, ms", delays,
               above(statistics.median(delays[OURS]), P99_MS_MAX, "p99 in ms"))
 
