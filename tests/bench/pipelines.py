@@ -168,10 +168,10 @@ def take_turns(ours: Job, java_class: str,
     with contextlib.closing(rounds(ours, java_class)) as all_rounds:
         for jobs in all_rounds:
             progress(f"measuring {' and '.join(job.name for job in jobs)}")
-            os.sync()
             for figure, _, job in itertools.product(figures, range(PAIRS),
                                                     jobs):
                 job.pin()
+                os.sync()  # or our syncs would wait for Kafka's last writes
                 found[figure].setdefault(job.name, []).append(
                     job.measure(figure)[figure])
             rates = found["rate"]
