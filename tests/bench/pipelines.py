@@ -189,7 +189,7 @@ def row(title: str, samples: Samples, missed: list[str]) -> Row:
 
 def ratio_rows(ratios: Samples) -> Iterator[Row]:
     if ratios:
-        yield row("ratio of Tidemark's rate to it", ratios, [
+        yield row("Tidemark's rate divided by this rate", ratios, [
             f"rate >= {RATIO_MIN} x {name}" for name, turns in ratios.items()
             if statistics.median(turns) < RATIO_MIN])
 
