@@ -151,7 +151,10 @@ def test_a_rolling_upgrade_with_a_step_back_loses_nothing(new_cluster):
     one, two, three = cluster
     for topic in (lanes.TOPIC, SIFTED, f"{SIFTED}.dlq"):
         cluster.wait_in_sync(topic, copies=3)
-    with (Workload(cluster) as load, producing(cluster) as moved,
+    # A program below level 8 counts a stall of the machine against the 2 ms of
+    # a partitioner. The record then stays where its client sent it.
+    with (Workload(cluster) as load,
+          producing(cluster, allow_timeouts=IS_BELOW_8) as moved,
           sifting(cluster) as sifted):
         rolling = Rolling(cluster, load.wait_progress, moved, sifted)
         rolling.restart(one, PROGRAM)

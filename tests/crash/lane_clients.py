@@ -40,12 +40,16 @@ class Producing(threading.Thread):
         assert self.process.returncode == 0, err[-3000:]
         assert len(out.splitlines()) == self.count
 
-    def check(self, homes, since_deleted=False):
+    def check(self, homes, since_deleted=False, timeouts=0):
+        """Each record is stored once, in order and in its home. Up to
+        `timeouts` of them may have stayed in the client's partition."""
         found = [numbers(values, self.name) for values in homes]
         first = min(itertools.chain(*found)) if since_deleted else 0
         assert sorted(itertools.chain(*found)) == list(
             range(first, self.count))
         for partition, mine in enumerate(found):
             assert mine == sorted(mine), partition
-            assert {home(n, self.lane) for n in mine
-                    if n >= self.placed_from} <= {partition}
+            misplaced = [n for n in mine if n >= self.placed_from
+                         and home(n, self.lane) != partition]
+            allowed = timeouts if partition == self.lane else 0
+            assert len(misplaced) <= allowed, (self.name, partition, misplaced)

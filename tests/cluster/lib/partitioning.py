@@ -1,5 +1,6 @@
 """Topics with a partitioner, their producers, and checks of their records."""
 import contextlib
+import re
 
 import clients
 import lanes
@@ -41,8 +42,15 @@ def reassign(cluster, *replicas):
         for index, ids in enumerate(replicas) for node in cluster.running()))
 
 
+def count_timeouts(cluster):
+    """The records for which the logs say that the plugin ran out of time."""
+    return sum(int(count) for node in cluster for count in re.findall(
+        r"partitioner placed failed for (\d+) of .* took more than",
+        node.log.read_text(errors="replace")))
+
+
 @contextlib.contextmanager
-def producing(cluster, chosen=CLIENTS):
+def producing(cluster, chosen=CLIENTS, allow_timeouts=False):
     """Each client writes to a lane of its own. Gives a function that waits
     until all have made progress, and checks all records at the end."""
     bootstrap = ",".join(node.bootstrap for node in cluster.running())
@@ -70,8 +78,9 @@ def producing(cluster, chosen=CLIENTS):
             one.process.kill()
             one.process.wait()
     homes = read_homes(cluster)
+    timeouts = count_timeouts(cluster) if allow_timeouts else 0
     for one in running:
-        one.check(homes)
+        one.check(homes, timeouts=timeouts)
 
 
 def send_until_stored(cluster, client, indexes):
