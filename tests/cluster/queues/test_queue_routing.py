@@ -56,6 +56,10 @@ def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
             cluster.create("t", 1)
             cluster.produce("t", values)
         session.finish_fetch()
+    if fault == "leader":
+        # A change of the leader would deliver the open records again.
+        until("the preferred replica leads",
+              lambda: cluster.leader("t") == leader)
     with Member(cluster.bootstrap, "g", "t") as member:
         assert [job.value for job in member.take(8000, 90)] == values
     assert len(cluster.running()) == 3
