@@ -17,6 +17,7 @@ static struct {
     struct processor_lookup lookup;
     struct processor *processor;
     size_t memory_bytes;
+    struct plugin_limits limits;
 } f;
 
 static int set_up(void **state)
@@ -26,6 +27,7 @@ static int set_up(void **state)
                                          lookup_table_new((struct decoder){0})};
     f.processor = NULL;
     f.memory_bytes = 1 << 20;
+    f.limits = plugin_kind_limits(PLUGIN_PROCESSOR);
     return 0;
 }
 
@@ -58,8 +60,10 @@ static struct processor_result run(const char *code)
     static const struct plugin_context context = {.topic = {"in", 2}};
     const struct plugin_file file = {STR_LIT("p.lua"),
                                      arena_printf(&f.arena, SOURCE, code)};
-    const struct plugin_spec spec = {
-        .files = &file, .files_count = 1, .kind = PLUGIN_PROCESSOR};
+    const struct plugin_spec spec = {.files = &file,
+                                     .files_count = 1,
+                                     .kind = PLUGIN_PROCESSOR,
+                                     .limits = f.limits};
     struct processor_options options = {.context = &context,
                                         .targets = targets,
                                         .targets_count = 2,
@@ -191,15 +195,20 @@ static void endless_output_is_over_the_limit(void **state)
         {"tm.emit { topic = 'a', key = '', value = '' }", "16 MiB"},
         {"pcall(tm.emit, { topic = 'a' })", "16 MiB"},
         {"pcall(tm.state.set, i, 1)", "more than 1 MiB"},
-        {"for _ = 1, 3e5 do end tm.emit { topic = 'a' }", "endless loop"},
     };
 
+    /* On a slow machine, the default time would end before the size limit. */
+    f.limits.batch_ns = f.limits.batch_ns_max = INT64_C(30000000000);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         expect_end(
             arena_printf(&f.arena, "for i = 1, 1e18 do %s end", cases[i][0])
                 .ptr,
             PROCESSOR_OVER_LIMIT, cases[i][1]);
     }
+    f.limits = plugin_kind_limits(PLUGIN_PROCESSOR);
+    expect_end(
+        "while true do for _ = 1, 3e5 do end tm.emit { topic = 'a' } end",
+        PROCESSOR_OVER_LIMIT, "endless loop");
     assert_int_equal(expect_done("for i = 1, 50000 do tm.emit { topic = 'a', "
                                  "value = { n = i } } end")
                          .emits_count,
