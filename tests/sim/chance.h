@@ -5,9 +5,11 @@
 #ifndef SIM_CHANCE_H
 #define SIM_CHANCE_H
 
+#include "base/base.h"
 #include "sim/seeds.h"
 #include <stdarg.h>
 
+static void wrong(const char *format, ...) PRINTF_LIKE(1, 2);
 static void wrong(const char *format, ...)
 {
     va_list args;
