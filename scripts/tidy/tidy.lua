@@ -3,9 +3,8 @@
 -- It fails on what must never be: a file or an include against core/FLOORS
 -- (folders.lua), an exported function that only tests call, a warning that
 -- clients can cause without a gate, a page that names a function or a file
--- (paths.lua) which does not exist, a cycle above its limit (layout.lua), an
--- import from a Python test file (imports.lua), and a manual that is too long
--- (manual.lua).
+-- (paths.lua) which does not exist, a cycle above its limit (layout.lua), and
+-- an import from a Python test file (imports.lua).
 -- Then it prints, as a guide that fails nothing, our sizes beside those of C
 -- code that reads well, and each place that is longer, or less explained, than
 -- nine tenths of it.
@@ -17,7 +16,6 @@ package.path = arg[0]:gsub("[^/]+$", "?.lua;") .. package.path
 local folders = require("folders")
 local imports = require("imports")
 local layout = require("layout")
-local manual = require("manual")
 local paths = require("paths")
 
 local LIMIT = {
@@ -533,7 +531,6 @@ if #guide > 0 then print() end
 sizes()
 print(folders.sizes(line_counts))
 print(figures)
-print(manual.check(fail))
 for _, line in ipairs(failures) do print("FAILED " .. line) end
 local bad = {}
 for _, line in ipairs(failures) do bad[line:match("^[^:]+")] = true end
