@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-import chaos_check
+import reader_check
 import chaos_jobs
 import chaos_ledger
 import chaos_report
@@ -250,7 +250,7 @@ class Run:
             sent = [copy.copy(record) if record.reported_at is None else record
                     for record in self.sent()]  # later reports do not count
             unread = self.wait_read(PRODUCED)
-            problems = chaos_check.check(
+            problems = reader_check.check(
                 sent, self.witness.stored(PRODUCED), unread)
             if {problem.kind for problem in problems} != {"stuck"}:
                 break
@@ -464,7 +464,7 @@ class Run:
             if topic.expires or topic.is_compacted:
                 continue
             start = self.faults.trimmed[partition]
-            self.fail_for(chaos_check.check_kept(
+            self.fail_for(reader_check.check_kept(
                 self.witness.seen[partition], start,
                 self.read_again(partition, start)))
             if not topic.is_trimmed:

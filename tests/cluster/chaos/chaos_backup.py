@@ -16,7 +16,7 @@ import chaos_ledger
 import chaos_security
 import chaos_sum
 import txn
-from chaos_check import Sent, Stored
+from reader_check import Sent, Stored
 from chaos_load import end_of
 from chaos_topics import (BALANCES, BOOKED, LATEST, REMINDERS, SOURCE, STATE,
                           Topic)

@@ -4,7 +4,7 @@ A payment's key is its amount. The script adds it to the balance of an account,
 and emits the new balance. It also sets a timer, which emits a reminder."""
 import collections
 
-from chaos_check import Sent, Stored
+from reader_check import Sent, Stored
 
 NAME = "ledger"
 GROUP = f"tidemark.pipeline.{NAME}"

@@ -8,7 +8,7 @@ import time
 import chaos_security
 import records
 import txn
-from chaos_check import Sent, Stored
+from reader_check import Sent, Stored
 from chaos_topics import (ALL_PARTITIONS, BALANCES, PARTITIONS, QUEUED,
                           REMINDERS, SOURCE, TARGETS, TOPICS, VIEW_PARTITIONS,
                           by_topic, topic_of)

@@ -5,7 +5,7 @@ These functions are pure. A worker copies each input record and appends its
 transaction's mark to the value. The key is an amount."""
 import collections
 
-from chaos_check import DROPPED
+from reader_check import DROPPED
 
 
 def split(copy):

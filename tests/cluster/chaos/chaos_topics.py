@@ -9,7 +9,7 @@ import chaos_jobs
 import chaos_ledger
 import chaos_security
 import chaos_views
-from chaos_check import DROPPED, REJECTED
+from reader_check import DROPPED, REJECTED
 from clients import ROOT
 
 PARTITIONS = 3

@@ -2,7 +2,7 @@
 
 Each view shows the records of its source with a key that 7 divides. A reader
 must get exactly these, whatever fails meanwhile."""
-from chaos_check import Problem
+from reader_check import Problem
 
 DIVISOR = 7
 PLUGIN = f"""return {{ api = 1, on_fetch = function(record)

@@ -8,8 +8,9 @@ import chaos_jobs
 import chaos_ledger
 import chaos_sum
 import chaos_views
-from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
 from chaos_topics import BOOKED, ROUTED
+from reader_check import (DROPPED, REJECTED, Ledger, Sent, Stored, check,
+                          check_kept, summary)
 from share import ACCEPT, REJECT, RELEASE
 
 LANE, OTHER, DLQ = ("t", 0), ("t", 1), ("t.dlq", 0)
@@ -64,6 +65,24 @@ def test_a_dropped_record_must_not_be_stored():
 def test_other_lanes_and_producers_have_an_order_of_their_own():
     others = sent(5, OTHER, lane=OTHER), sent(6, OTHER, producer="q")
     assert found([A, *others], stored(*others[::-1], A)) == []
+
+
+def test_a_subject_keeps_its_order_across_lanes():
+    first = sent(0, OTHER, subject="ada")
+    assert found([first, later := sent(1, OTHER, lane=OTHER, subject="ada")],
+                 stored(later, first)) == [("out of order", 0, 1)]
+    assert found([first, other := sent(1, OTHER, lane=OTHER, subject="bob")],
+                 stored(other, first)) == []
+
+
+def test_a_ledger_knows_the_rule_and_excuses_only_failed_records():
+    ledger = Ledger("t", lambda key, _: key % 2)
+    kept, failed = (ledger.add("p", n, b"%d" % n) for n in range(2))
+    failed.error = "timed out"
+    ledger.assert_exact(stored(kept), may_fail=True)
+    assert summary(ledger.problems(stored(kept))) == "1 failed"
+    assert summary(ledger.problems(stored(failed, failed), may_fail=True)) == (
+        "1 lost, 1 stored twice")
 
 
 def test_unread_offsets_excuse_only_as_many_records_of_their_partition():
