@@ -217,6 +217,10 @@ insert or replace into plugin_attachments (topic, stage, plugin, generation,
     by_principal, by_client_id, by_address, by_file, by_line)
 values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
 
+-- ATTACHMENT_NARROW: plugin_attachments narrow
+update plugin_attachments set narrow = ?
+where topic = ? and stage = 'partitioner';
+
 -- ATTACHMENTS_DELETE: plugin_attachments delete
 delete from plugin_attachments where topic = ? and stage = 'partitioner';
 
@@ -241,9 +245,17 @@ update plugins set running = exists (select 1 from plugin_attachments a
 where name = ?;
 
 -- PLUGIN_CHANGE_PUT: plugin_history put
-insert into plugin_history
-values (null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,
-    ?, ?, ?, ?, ?, ?);
+insert into plugin_history (log_index, at, topic, stage, group_pattern, plugin,
+    generation, mode, on_error, apply_to, options, keep, on_fetch_error, flags,
+    old_plugin, old_generation, old_mode, old_on_error, old_apply_to,
+    old_options, old_keep, old_on_fetch_error, old_flags, by_principal,
+    by_client_id, by_address, by_file, by_line)
+values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,
+    ?, ?, ?, ?);
+
+-- PLUGIN_CHANGE_NARROW: plugin_history narrow
+update plugin_history set narrow = ?, old_narrow = ?
+where change = (select max(change) from plugin_history);
 
 -- PLUGIN_CHANGES_TRIM: plugin_history trim
 delete from plugin_history

@@ -3,6 +3,6 @@
 #define BASE_VERSION_H
 
 /* The second number is the feature level, STATE_SCHEMA_VERSION. */
-#define TIDEMARK_VERSION "0.10.0"
+#define TIDEMARK_VERSION "0.11.0"
 
 #endif

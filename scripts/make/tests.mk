@@ -73,7 +73,7 @@ $(LOADS): $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
 	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka -pthread
 
 # The released versions from which `make upgrade-test` upgrades.
-RELEASED := $(patsubst %,build/released/%/build/tidemark,025423a3 98ffe493 1f66085)
+RELEASED := $(patsubst %,build/released/%/build/tidemark,f61c69df 025423a3 98ffe493 1f66085)
 build/released/%/build/tidemark:
 	+@tests/cluster/build-released $*
 

@@ -139,6 +139,7 @@ struct command plugin_attach_command(const struct attachment_spec *spec,
                           .on_error = spec->words.on_error,
                           .apply_to = spec->words.apply_to,
                           .keep = spec->keep,
+                          .narrow = spec->narrow,
                           .at_ms = at_ms}};
 
     AUTHOR_COPY(&command.attach_plugin.by, &spec->by);

@@ -3,8 +3,8 @@
  *   u32 CRC-32C of the rest, u32 version, 22 bytes cluster id,
  *   then for each entry: u64 key, u64 fingerprint, u64 since
  *
- * Whoever changes a fingerprint, also by a new row of attachment_settings[],
- * must raise DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
+ * A change that gives an existing config another fingerprint must raise
+ * DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
 #include "config/plan/declared_core.h"
 
 #include "base/array.h"
@@ -161,7 +161,11 @@ static void declared_hash_settings(uint64_t *hash,
     fingerprint_text(hash, spec->options);
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL; at++) {
-        fingerprint_text(hash, attachment_spec_get(spec, at));
+        struct str value = attachment_spec_get(spec, at);
+
+        if (!at->is_optional || !str_is_null(value)) {
+            fingerprint_text(hash, value);
+        }
     }
 }
 

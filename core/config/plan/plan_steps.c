@@ -85,9 +85,11 @@ static void plan_step_wanted(const struct attachment_spec *wanted,
              JSON_TEXT("options", wanted->options));
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL; at++) {
-        if (attachment_setting_is_sent(at, wanted->stage)) {
-            JSON_ADD(step,
-                     JSON_TEXT(at->name, attachment_spec_get(wanted, at)));
+        struct str value = attachment_spec_get(wanted, at);
+
+        if (attachment_setting_is_sent(at, wanted->stage) &&
+            (!at->is_optional || !str_is_null(value))) {
+            JSON_ADD(step, JSON_TEXT(at->name, value));
         }
     }
     JSON_ADD(step,

@@ -21,6 +21,7 @@ enum {
     COLUMN_FLAGS,
     COLUMN_FIRST_EPOCHS,
     COLUMN_QUEUE,
+    COLUMN_NARROW,
 };
 
 /* The texts are borrowed from the row. False: it is damaged. */
@@ -48,6 +49,9 @@ static bool db_read_attachment(const struct db_loader *loader,
     }
     if (out->stage == ATTACHMENT_ROUTER) {
         out->queue = db_text(row, COLUMN_QUEUE);
+    }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_NARROW) {
+        out->narrow = db_text(row, COLUMN_NARROW);
     }
     if (str_is_null(out->plugin)) {
         return out->stage != ATTACHMENT_SERIALIZER;

@@ -241,7 +241,9 @@ static bool db_plugin_change(sqlite3_stmt *row, struct arena *arena,
         PATTERN,
         AFTER,
         BEFORE = 15,
-        BY = 24
+        BY = 24,
+        NARROW = 29, /* from feature level 11 on */
+        OLD_NARROW,
     };
     struct author by = db_author(row, BY);
 
@@ -257,6 +259,10 @@ static bool db_plugin_change(sqlite3_stmt *row, struct arena *arena,
         return false;
     }
     out->before = out->after;
+    if (sqlite3_column_count(row) > OLD_NARROW) {
+        out->after.narrow = db_text(row, NARROW);
+        out->before.narrow = db_text(row, OLD_NARROW);
+    }
     out->after.index = (uint64_t)sqlite3_column_int64(row, INDEX);
     out->after.attached_at_ms = sqlite3_column_int64(row, AT);
     return db_change_side(row, AFTER, arena, &out->after) &&

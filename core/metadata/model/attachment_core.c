@@ -155,7 +155,7 @@ bool attachment_is_same(const struct attachment *a, const struct attachment *b)
            a->on_fetch_error == b->on_fetch_error &&
            a->apply_to == b->apply_to && a->flags == b->flags &&
            str_eq(a->options, b->options) && str_eq(a->keep, b->keep) &&
-           str_eq(a->queue, b->queue);
+           str_eq(a->narrow, b->narrow) && str_eq(a->queue, b->queue);
 }
 
 struct attachment attachment_copy(const struct attachment *from,
@@ -168,6 +168,7 @@ struct attachment attachment_copy(const struct attachment *from,
     copy.plugin = arena_str(arena, from->plugin);
     copy.options = arena_str(arena, from->options);
     copy.keep = arena_str(arena, from->keep);
+    copy.narrow = arena_str(arena, from->narrow);
     return copy;
 }
 
@@ -194,6 +195,9 @@ uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a)
     fingerprint_int(&h, a->apply_to);
     fingerprint_text(&h, a->options);
     fingerprint_text(&h, a->keep);
+    if (!str_is_null(a->narrow)) {
+        fingerprint_text(&h, a->narrow);
+    }
     fingerprint_int(&h, a->attached_at_ms);
     fingerprint_int(&h, (int64_t)a->index);
     return h;

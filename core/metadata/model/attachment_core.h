@@ -81,6 +81,7 @@ struct attachment {
     int32_t flags;
     struct str options; /* a JSON object */
     struct str keep;    /* partitioners: a JSON object; null otherwise */
+    struct str narrow;  /* partitioners: see narrow_core.h; null: not set */
     uint64_t index;     /* of the command that last changed it */
     int64_t attached_at_ms;
 };

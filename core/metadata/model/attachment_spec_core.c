@@ -14,6 +14,7 @@ const struct attachment_setting attachment_settings[] = {
     {"allow_key_change", .flag = ATTACHMENT_ALLOWS_KEY_CHANGE},
     {"allow_unassigned", .flag = ATTACHMENT_ALLOWS_UNASSIGNED},
     {"keep", TEXT(keep), .of_partitioner = true},
+    {"narrow", TEXT(narrow), .of_partitioner = true, .is_optional = true},
     {0},
 };
 
@@ -52,6 +53,7 @@ struct attachment_spec attachment_spec_of(const struct attachment *attachment)
                                     .options = attachment->options,
                                     .words = attachment_words_of(attachment),
                                     .keep = attachment->keep,
+                                    .narrow = attachment->narrow,
                                     .flags = attachment->flags};
 }
 

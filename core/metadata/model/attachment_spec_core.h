@@ -23,7 +23,8 @@ struct attachment_spec {
     struct str options; /* a JSON object */
     struct attachment_words words;
     struct str keep; /* a JSON object: the clients whose records do not move */
-    int32_t flags;   /* enum attachment_flag */
+    struct str narrow; /* as in struct attachment */
+    int32_t flags;     /* enum attachment_flag */
     struct author by;
 };
 
@@ -35,6 +36,9 @@ struct attachment_setting {
     bool of_partitioner; /* the step of a partitioner has its text */
     bool of_lineup;      /* each plugin in the step of a lineup has its text */
     bool may_be_null;
+    /* Older versions do not know it, so steps and fingerprints have it only if
+     * it is set. */
+    bool is_optional;
 };
 
 /* All settings, up to a row without a name. */

@@ -34,7 +34,7 @@
     COMMAND(10, SAVE_GROUP, save_group, 1, 0, true)                            \
     COMMAND(11, DELETE_GROUP, delete_group, 1, 1, true)                        \
     COMMAND(12, PUT_PLUGIN, put_plugin, 3, 0, false)                           \
-    COMMAND(13, ATTACH_PLUGIN, attach_plugin, 3, 0, false)                     \
+    COMMAND(13, ATTACH_PLUGIN, attach_plugin, 3, level >= 11 ? 1 : 0, false)   \
     COMMAND(14, NOTE_PLUGIN_ERRORS, note_plugin_errors, 3, level >= 8, false)  \
     COMMAND(15, ALTER_TOPIC, alter_topic, 3, 0, true)                          \
     COMMAND(16, ADD_PARTITIONS, add_partitions, 3, 0, false)                   \

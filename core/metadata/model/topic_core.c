@@ -36,7 +36,8 @@ static size_t topic_numbers_count(const struct topic_parts *parts)
 static size_t topic_attachment_texts_bytes(const struct attachment *a)
 {
     return a == NULL ? 0
-                     : a->plugin.len + 1 + a->options.len + 1 + a->keep.len + 1;
+                     : a->plugin.len + 1 + a->options.len + 1 + a->keep.len +
+                           1 + a->narrow.len + 1;
 }
 
 static size_t topic_texts_bytes(const struct topic_parts *parts)
@@ -137,6 +138,7 @@ topic_keep_partitioner(struct topic_room *room, const struct attachment *from)
     partitioner->plugin = topic_keep_text(room, from->plugin);
     partitioner->options = topic_keep_text(room, from->options);
     partitioner->keep = topic_keep_text(room, from->keep);
+    partitioner->narrow = topic_keep_text(room, from->narrow);
     return partitioner;
 }
 

@@ -27,7 +27,7 @@
 #include "metadata/model/transactions_core.h"
 
 enum {
-    STATE_SCHEMA_VERSION = 10,   /* the newest that this program knows */
+    STATE_SCHEMA_VERSION = 11,   /* the newest that this program knows */
     STATE_SCHEMA_OF_PLUGINS = 3, /* from here on, and authors have columns */
     STATE_SCHEMA_OF_DELETED_GROUPS = 4,
     STATE_SCHEMA_OF_CORRECTIONS = 5,
@@ -44,6 +44,7 @@ enum {
     STATE_SCHEMA_OF_NORMALIZE = 10,          /* in the config of a subject */
     STATE_SCHEMA_OF_FIRST_PARTITIONERS = 10, /* stored by create_topic */
 
+    STATE_SCHEMA_OF_NARROW = 11,
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     STATE_SCHEMA_ID_GAP = 100000,    /* the least that a skip passes over */

@@ -47,6 +47,20 @@ static void history_cells(struct rows *rows, const struct attachment *a)
     rows_i64(rows, a->flags);
 }
 
+static void history_note_narrow(struct rows *rows,
+                                const struct attachment *before,
+                                const struct attachment *after)
+{
+    struct str old = before == NULL ? STR_NULL : before->narrow;
+    struct str now = after == NULL ? STR_NULL : after->narrow;
+
+    if (!str_is_null(old) || !str_is_null(now)) {
+        rows_add(rows, ROW_PLUGIN_CHANGE_NARROW);
+        rows_text(rows, now);
+        rows_text(rows, old);
+    }
+}
+
 static void history_update_running(struct rows *rows,
                                    const struct attachment *a)
 {
@@ -84,6 +98,7 @@ static void history_note(const struct history *history,
     history_cells(rows, after);
     history_cells(rows, before);
     author_cells(history->by, rows);
+    history_note_narrow(rows, before, after);
     rows_add(rows, ROW_PLUGIN_CHANGES_TRIM);
     history_place_cells(history, either);
     rows_i64(rows, STATE_PLUGIN_CHANGES_MAX);

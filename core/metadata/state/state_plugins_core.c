@@ -204,6 +204,10 @@ static enum err state_read_attachment(struct state_step *step,
     out->generation = c->generation;
     out->options = c->options;
     out->keep = c->keep;
+    if (out->stage == ATTACHMENT_PARTITIONER && c->narrow.len > 0 &&
+        step->state->schema_version >= STATE_SCHEMA_OF_NARROW) {
+        out->narrow = c->narrow;
+    }
     return attachment_read_words(&words, out, why);
 }
 
@@ -221,6 +225,11 @@ static struct topic *state_store_partitioner(struct state_step *step,
 
     rows_add(step->rows, ROW_ATTACHMENT_PUT);
     state_attachment_cells(old->name, attachment, by, step->rows);
+    if (!str_is_null(attachment->narrow)) {
+        rows_add(step->rows, ROW_ATTACHMENT_NARROW);
+        rows_text(step->rows, attachment->narrow);
+        rows_text(step->rows, old->name);
+    }
     state_audit_partitioner(step, old->name, before, attachment, by);
     state_keep_plugin_change(step, old->name, before, attachment, by);
     if (before != NULL) {

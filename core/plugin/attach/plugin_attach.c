@@ -196,6 +196,7 @@ static enum err plugin_attach_read(const struct attachment_spec *spec,
     out->plugin = spec->plugin;
     out->options = spec->options;
     out->keep = spec->keep;
+    out->narrow = spec->narrow;
     out->flags = spec->flags;
     return attachment_read_words(&spec->words, out, why);
 }
