@@ -336,6 +336,7 @@ struct settings {
         int64_t slow_transaction_ms;
         uint32_t plugin_threads;      /* 0: as many as loops */
         uint32_t plugin_memory_bytes; /* of each plugin, on each thread */
+        int32_t plugin_time_factor;
     } limits;
 
     struct {

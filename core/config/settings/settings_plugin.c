@@ -15,6 +15,8 @@
 #include "cluster/controller/plugin_attach_core.h"
 #include "config/settings/settings_sent.h"
 
+enum { PLUGIN_PATTERNS_MAX = 100 }; /* in one list of clients */
+
 /* The host's settings, by stage. */
 static const struct plugin_stage {
     const struct setting *fields;
@@ -94,7 +96,7 @@ static void partitioner_take_keep(struct plugin_taken *p,
     }
     is_right =
         is_right && (ids == NULL || (ids->kind == VALUE_LIST &&
-                                     ids->table.count <= RUNNER_KEEP_MAX));
+                                     ids->table.count <= PLUGIN_PATTERNS_MAX));
     for (size_t i = 0; is_right && ids != NULL && i < ids->table.count; i++) {
         is_right = ids->table.items[i].kind == VALUE_TEXT;
     }
@@ -107,7 +109,7 @@ static void partitioner_take_keep(struct plugin_taken *p,
         complaint_add(&p->work->complaints, keep->value->place, keep->path,
                       "expected a table such as { client_ids = { \"mirror*\" } "
                       "}, with at most %d texts",
-                      RUNNER_KEEP_MAX);
+                      PLUGIN_PATTERNS_MAX);
         p->is_wrong = true;
     }
 }

@@ -182,7 +182,9 @@ struct plugin_spec settings_plugin_spec(const struct settings *settings,
                                .topic = topic,
                                .partitions = partitions,
                                .node_id = settings->node.id,
-                               .generation = 1};
+                               .generation = 1,
+                               .time_factor =
+                                   settings->limits.plugin_time_factor};
 
     runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
                    &spec);

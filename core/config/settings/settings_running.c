@@ -162,6 +162,8 @@ void settings_running_inherit(struct settings *settings, struct str name,
         settings->limits.partitions = (uint32_t)number;
     } else if (str_eq(name, STR_LIT("limits.plugin_memory"))) {
         settings->limits.plugin_memory_bytes = (uint32_t)number;
+    } else if (str_eq(name, STR_LIT("limits.plugin_time_factor"))) {
+        settings->limits.plugin_time_factor = (int32_t)number;
     }
 }
 

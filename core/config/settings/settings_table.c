@@ -267,6 +267,10 @@ const struct setting settings_scalars[] = {
         256 * KIB, 1 << 30, NULL, "16MiB",
         "Memory that a partitioner may use for a topic, on each thread that "
         "runs plugins. Other kinds of plugins may use 8 times as much."),
+    SETTING("limits.plugin_time_factor", INT, limits.plugin_time_factor, "1", 1,
+            100, NULL, "4",
+            "Multiplies all time limits of plugins, for slow machines and "
+            "expensive scripts. Give all brokers the same value."),
 
     {.path = "plugins.path",
      .type = SETTING_FOLDERS,

@@ -7,7 +7,8 @@
  *    started when there are more ready lanes than threads that wait.
  * 2. A thread takes the first lane of the queue whose turn it is, and runs one
  *    job of it, unlocked. The queue goes behind the others that have lanes.
- * 3. It mails the job home, where done() is called.
+ * 3. It mails the job home, where done() is called. A job that has asked for
+ *    another turn stays the first of its lane instead.
  * 4. A lane with more jobs goes to the end of its queue, an empty one is freed.
  *    So a slow lane holds one thread and blocks no other lane, and a client
  *    waits for one job of each other client, however many jobs these have.
@@ -42,6 +43,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "io/loop/loop_private.h"
+#include "io/loop/work_turn.h"
 
 #include <unistd.h>
 
@@ -100,6 +102,13 @@ struct work_pool {
 
 /* This thread's among those of its pool. */
 static _Thread_local unsigned work_thread_index;
+
+static _Thread_local bool work_wants_turn;
+
+void work_ask_for_turn(void)
+{
+    work_wants_turn = true;
+}
 
 unsigned env_compute_thread(void)
 {
@@ -306,9 +315,17 @@ static void work_run(struct work_pool *pool, struct work_lane *lane)
     ++*running;
     work_unlock(pool);
     work_run_timed(work);
-    work->mail.deliver = work_delivered;
-    mail_send(work->home, &work->mail);
+    if (!work_wants_turn) {
+        work->mail.deliver = work_delivered;
+        mail_send(work->home, &work->mail);
+    }
     work_lock(pool);
+    if (work_wants_turn) {
+        work_wants_turn = false;
+        work->next = lane->first;
+        lane->last = lane->first == NULL ? work : lane->last;
+        lane->first = work;
+    }
     --*running;
     pool->finished_count += running == &pool->running_count;
     /* An urgent job after an ordinary one leaves room for a second thread. */

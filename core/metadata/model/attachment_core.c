@@ -2,6 +2,8 @@
 #include "metadata/model/attachment_core.h"
 
 #include "base/fingerprint.h"
+#include "base/jsonscan.h"
+#include "base/mem.h"
 #include "base/base.h"
 
 enum { WORDS_MAX = ATTACHMENT_SKIP + 1 };
@@ -184,6 +186,30 @@ bool attachment_matches(struct str pattern, struct str text)
                memcmp(pattern.ptr, text.ptr, bytes - 1) == 0;
     }
     return str_eq(pattern, text);
+}
+
+bool attachment_list_matches(struct str setting, struct str name,
+                             struct str text)
+{
+    struct str list = jsonscan_get(setting, name).text;
+    struct jsonscan scan = {.at = list.ptr};
+    struct jsonscan_value item;
+    bool matches = false;
+
+    if (str_is_null(list)) {
+        return false;
+    }
+    scan.end = list.ptr + list.len;
+    while (!matches && jsonscan_next(&scan, NULL, &item)) {
+        char *plain = item.is_escaped ? mem_alloc(item.text.len) : NULL;
+
+        if (plain != NULL) {
+            item.text = str_sub(plain, jsonscan_unescape(item.text, plain));
+        }
+        matches = attachment_matches(item.text, text);
+        mem_free(plain);
+    }
+    return matches;
 }
 
 uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a)

@@ -118,6 +118,10 @@ struct attachment attachment_copy(const struct attachment *from,
 /* Whether the text is the pattern, which may end in "*". */
 bool attachment_matches(struct str pattern, struct str text);
 
+/* Whether a pattern in the list `name` of a setting such as keep matches. */
+bool attachment_list_matches(struct str setting, struct str name,
+                             struct str text);
+
 /* Returns h mixed with the fields that every kind of attachment has. */
 uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a);
 

@@ -3,7 +3,8 @@
  * Three batches with a runaway in a minute trip the breaker. A runaway is a
  * plugin that runs out of time or memory on one small input. Errors never trip
  * it, because any client can cause them. Half a minute later one batch tries
- * the plugin again: without a runaway, the plugin is back.
+ * the plugin again: without a runaway, the plugin is back. For a live
+ * partitioner only loading counts, because its batches take turns.
  *
  * A shadow also has a share of time, so that a slow shadow cannot hold up the
  * producers: it may use a second at once, and a fifth of the time in the long

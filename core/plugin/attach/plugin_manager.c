@@ -215,7 +215,8 @@ static void manager_start(struct plugin_manager *manager,
         .before = plugin_set_ref(entry->set),
         .errors = options->errors,
         .node_id = controller_node_id(options->controller),
-        .memory_bytes = options->memory_bytes};
+        .memory_bytes = options->memory_bytes,
+        .time_factor = options->time_factor};
     job->work = (struct work){.run = manager_load,
                               .done = manager_loaded,
                               .key = (uint64_t)(uintptr_t)entry};

@@ -17,6 +17,7 @@ struct plugin_manager_options {
     struct controller *controller;
     struct plugin_errors *errors;
     size_t memory_bytes;          /* as for runner_specify() */
+    int32_t time_factor;          /* as in struct plugin_spec */
     void (*published)(void *arg); /* a set was replaced; may be NULL */
     void *arg;
 };

@@ -15,6 +15,7 @@ static void preflight_load(struct work *work)
         .generation = 1};
 
     runner_specify(wanted->stage, preflight->memory_bytes, &spec);
+    spec.time_factor = preflight->time_factor;
     preflight->err = runner_load_program(wanted->files, wanted->files_count,
                                          spec, &program, &preflight->why);
     plugin_program_unref(program);
@@ -45,6 +46,7 @@ void plugin_preflight_start(struct plugin_preflight *preflight,
 
     preflight->node_id = controller_node_id(options->controller);
     preflight->memory_bytes = options->memory_bytes;
+    preflight->time_factor = options->time_factor;
     preflight->work = (struct work){.run = preflight_load,
                                     .done = preflight_loaded,
                                     .key = (uint64_t)(uintptr_t)preflight};

@@ -21,6 +21,7 @@ struct plugin_preflight {
     struct work work; /* private from here on */
     int32_t node_id;
     size_t memory_bytes;
+    int32_t time_factor;
 };
 
 /* Control loop. */

@@ -141,6 +141,7 @@ plugin_set_load_program(const struct plugin_set_load *load,
         .partitions = load->topic == NULL ? 0 : load->topic->partitions_count,
         .node_id = load->node_id,
         .generation = a->generation,
+        .time_factor = load->time_factor,
         .before = before == NULL ? NULL : runner_program(before)};
 
     runner_specify(a->stage, load->memory_bytes, &spec);
@@ -156,7 +157,8 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
                                              const struct attachment *a)
 {
     static const char *const outcomes[] = {
-        [ATTACHMENT_PARTITIONER] = "records go where its on_error says",
+        [ATTACHMENT_PARTITIONER] =
+            "its on_error applies, where \"keep\" makes producers wait",
         [ATTACHMENT_SERIALIZER] = "no record passes its check",
         [ATTACHMENT_ASSIGNOR] = "the members assign partitions themselves",
         [ATTACHMENT_ROUTER] = "its queues wait",

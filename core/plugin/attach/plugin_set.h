@@ -43,6 +43,7 @@ struct plugin_set_load {
     struct plugin_errors *errors;
     int32_t node_id;
     size_t memory_bytes; /* as for runner_specify() */
+    int32_t time_factor; /* as in struct plugin_spec */
 };
 
 /* On a plugin thread. Logs each plugin that cannot be loaded. */

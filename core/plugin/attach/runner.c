@@ -4,7 +4,6 @@
  * last reference closes them on a plugin thread, as close() is Lua too. */
 #include "plugin/attach/runner.h"
 
-#include "base/jsonscan.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -30,8 +29,6 @@ struct runner {
     struct attachment attachment;
     struct str subject;
     const char *problem;
-    struct str *keep_clients; /* "mirror*" */
-    uint32_t keep_clients_count;
     struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
     _Atomic uint64_t counters[RUNNER_COUNTERS];
     _Atomic int32_t runaways; /* of a router, since its last good record */
@@ -41,6 +38,8 @@ struct runner {
     pthread_mutex_t lock; /* guards all below */
     struct breaker breaker;
     struct splits splits;
+    struct spread spread;
+    struct runner_misplaced misplaced;
     struct why last_failure;
     bool is_failing; /* for all records of its last call */
     struct trace_gate gate;
@@ -88,31 +87,6 @@ enum err runner_load_program(const struct plugin_source_file *files,
     return err;
 }
 
-/* The texts of the list keep.client_ids. */
-static void runner_read_keep(struct runner *runner, struct str keep)
-{
-    struct jsonscan_value list;
-    struct jsonscan_value item;
-    struct jsonscan scan;
-    bool failed = false;
-
-    if (str_is_null(keep) ||
-        !jsonscan_find(keep, STR_LIT("client_ids"), &list, &failed)) {
-        return;
-    }
-    runner->keep_clients =
-        arena_array(&runner->arena, RUNNER_KEEP_MAX, sizeof(struct str));
-    scan = (struct jsonscan){.at = list.text.ptr,
-                             .end = list.text.ptr + list.text.len};
-    while (runner->keep_clients_count < RUNNER_KEEP_MAX &&
-           jsonscan_next(&scan, NULL, &item)) {
-        char *text = arena_raw(&runner->arena, item.text.len + 1);
-
-        runner->keep_clients[runner->keep_clients_count++] =
-            str_sub(text, jsonscan_unescape(item.text, text));
-    }
-}
-
 struct runner *runner_new(const struct runner_spec *spec)
 {
     struct runner *runner = MEM_NEW(struct runner);
@@ -125,7 +99,6 @@ struct runner *runner_new(const struct runner_spec *spec)
     if (spec->program == NULL) {
         runner->problem = arena_str(&runner->arena, str_of(spec->problem)).ptr;
     }
-    runner_read_keep(runner, spec->attachment->keep);
     must(pthread_mutex_init(&runner->lock, NULL) == 0);
     return runner;
 }
@@ -189,12 +162,8 @@ const char *runner_problem(const struct runner *runner)
 
 bool runner_keeps(const struct runner *runner, struct str client_id)
 {
-    for (uint32_t i = 0; i < runner->keep_clients_count; i++) {
-        if (attachment_matches(runner->keep_clients[i], client_id)) {
-            return true;
-        }
-    }
-    return false;
+    return attachment_list_matches(runner->attachment.keep,
+                                   STR_LIT("client_ids"), client_id);
 }
 
 static struct breaker_time runner_read_clocks(void)
@@ -365,6 +334,24 @@ int64_t runner_withheld_at_ms(const struct runner *runner)
     return atomic_load(&runner->withheld_at_ms);
 }
 
+void runner_note_misplaced(struct runner *runner, int32_t count, int64_t now_ms)
+{
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    runner->misplaced.count += count;
+    runner->misplaced.last_ms = MAX(runner->misplaced.last_ms, now_ms);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+struct runner_misplaced runner_misplaced(struct runner *runner)
+{
+    struct runner_misplaced misplaced;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    misplaced = runner->misplaced;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return misplaced;
+}
+
 void runner_leave(struct runner *runner, const struct runner_call *call)
 {
     runner_add(runner, RUNNER_WITHHELD, call->withheld);
@@ -377,7 +364,9 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     runner_add(runner, RUNNER_FAILED, call->failures);
     runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
     must(pthread_mutex_lock(&runner->lock) == 0);
-    runner_remember(runner, call);
+    if (!call->is_partial) {
+        runner_remember(runner, call);
+    }
     if (runner->attachment.mode == ATTACHMENT_SHADOW) {
         runner_charge(runner, call);
     }
@@ -475,21 +464,33 @@ bool runner_is_failing(struct runner *runner, struct why *why)
     return is_failing;
 }
 
-void runner_note_split(struct runner *runner, const struct splits_batch *batch)
+void runner_note_moves(struct runner *runner, const struct spread_batch *batch,
+                       const struct splits_batch *split)
 {
     must(pthread_mutex_lock(&runner->lock) == 0);
-    splits_note(&runner->splits, batch);
+    if (batch != NULL) {
+        spread_note(&runner->spread, batch);
+    }
+    if (split != NULL) {
+        splits_note(&runner->splits, split);
+    }
     must(pthread_mutex_unlock(&runner->lock) == 0);
 }
 
-struct splits runner_splits(struct runner *runner)
+struct advice runner_advise(struct runner *runner, int64_t now_ms,
+                            struct arena *arena)
 {
-    struct splits splits;
+    struct advice advice;
 
     must(pthread_mutex_lock(&runner->lock) == 0);
-    splits = runner->splits;
+    advice = advice_give(&(struct advice_facts){.topic = runner->subject,
+                                                .plugin = &runner->attachment,
+                                                .splits = &runner->splits,
+                                                .spread = &runner->spread,
+                                                .now_ms = now_ms},
+                         arena);
     must(pthread_mutex_unlock(&runner->lock) == 0);
-    return splits;
+    return advice;
 }
 
 void runner_note_client_choice(struct runner *runner)
@@ -501,7 +502,8 @@ void runner_note_client_choice(struct runner *runner)
 
 bool runner_uses_client_choice(const struct runner *runner)
 {
-    return runner->uses_client_choice || runner->keep_clients_count > 0 ||
+    return runner->uses_client_choice ||
+           runner->attachment.keep.len > strlen("{}") ||
            runner->attachment.apply_to != ATTACHMENT_ALL;
 }
 

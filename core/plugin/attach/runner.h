@@ -6,12 +6,10 @@
 #ifndef ATTACH_RUNNER_H
 #define ATTACH_RUNNER_H
 
+#include "plugin/attach/advice_core.h"
 #include "plugin/attach/breaker_core.h"
 #include "plugin/attach/plugin_errors.h"
-#include "plugin/attach/splits_core.h"
 #include "plugin/host/plugin.h"
-
-enum { RUNNER_KEEP_MAX = 100 }; /* patterns in keep.client_ids */
 
 struct runner;
 struct router_batch; /* plugin/host/router.h */
@@ -64,6 +62,7 @@ struct runner_call {
     int32_t failures; /* errors; a verdict is not one */
     int32_t withheld; /* values; they do not count for the breaker */
     bool timed_out;   /* or ran out of memory */
+    bool is_partial;  /* a turn of a batch, whose last turn reports for all */
     bool ran_away;    /* it counts for the breaker (struct plugin_overruns) */
     const char *message;                 /* of the first failure */
     const struct message_group *reasons; /* NULL: no record has failed */
@@ -93,6 +92,16 @@ bool runner_may_log(struct runner *runner, int64_t now_ms);
 int64_t runner_tries_at_ms(struct runner *runner);
 /* Any thread. When the running plugin last withheld a value; 0: never. */
 int64_t runner_withheld_at_ms(const struct runner *runner);
+/* The records that stayed in their client's partition after a failure. */
+struct runner_misplaced {
+    int64_t count;
+    int64_t last_ms; /* monotonic; 0: there are none */
+};
+
+/* Any thread. */
+void runner_note_misplaced(struct runner *runner, int32_t count,
+                           int64_t now_ms);
+struct runner_misplaced runner_misplaced(struct runner *runner);
 /* A plugin thread. Whether the plugin is a shadow that must skip this batch,
  * because it has used up its share of time (see breaker_core.h), or the shadows
  * of this thread together have used two shares. Counts the skipped records. */
@@ -100,10 +109,13 @@ bool runner_skips(struct runner *runner, int64_t now_ms, int32_t records);
 /* Any thread. Whether its last call failed for all records. why: gets the
  * reason of its last failure, or an empty text. */
 bool runner_is_failing(struct runner *runner, struct why *why);
-/* Any thread. Notes a batch that the partitioner has split badly. */
-void runner_note_split(struct runner *runner, const struct splits_batch *batch);
-/* Any thread. The recent ones of these batches. */
-struct splits runner_splits(struct runner *runner);
+/* Any thread. Notes a batch in which the partitioner has moved records.
+ * batch: NULL for a client of `narrow`. split: NULL unless it split badly. */
+void runner_note_moves(struct runner *runner, const struct spread_batch *batch,
+                       const struct splits_batch *split);
+/* Any thread. What the producers of the recent batches should change. */
+struct advice runner_advise(struct runner *runner, int64_t now_ms,
+                            struct arena *arena);
 /* Any thread. Notes that the client's choice of a partition has mattered for a
  * record. That is never forgotten, because such records may be rare. */
 void runner_note_client_choice(struct runner *runner);

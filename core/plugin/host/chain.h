@@ -7,9 +7,9 @@
  * record goes on. Null values skip encode() and decode(), and skip the other
  * hooks unless the plugin says null_values = true. Control batches pass.
  *
- * Each hook has its own time for the batch. A record that exceeds time or
- * memory fails and the others get the time once more; after that they all
- * fail. Call it on the thread that owns the plugins. */
+ * Each hook has its own time for the batch, and a record that exceeds time or
+ * memory fails alone (plugin_loop()). Call it on the thread that owns the
+ * plugins. */
 #ifndef PLUGIN_CHAIN_H
 #define PLUGIN_CHAIN_H
 

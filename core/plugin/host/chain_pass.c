@@ -85,8 +85,8 @@ static int chain_pass_call(lua_State *lua)
     struct chain_answer answer;
 
     while (chain_pass_next(pass)) {
-        vm_begin_input(&pass->member->plugin->vm,
-                       plugin_record_size(&pass->record));
+        plugin_begin_record(pass->member->plugin,
+                            plugin_record_size(&pass->record));
         spelling_end_call(&pass->member->plugin->host.spellings);
         pass->member->plugin->host.has_read_prefixed = false;
         pass->member->plugin->host.has_encoded = false;
@@ -136,9 +136,7 @@ static void chain_pass_watch(struct chain_pass *pass)
         .arg = pass,
         .context = input->context,
         .header = input->header,
-        .allowance = plugin_allowance(
-            plugin, input->header->record_count,
-            MAX(input->payload.len, pass->run->rewritten_bytes)),
+        .bytes = MAX(input->payload.len, pass->run->rewritten_bytes),
         .overruns = &pass->member->tally.overruns};
 
     pass->takes_null_values =

@@ -183,6 +183,8 @@ static struct plugin_spec plugin_copy_spec(struct arena *arena,
     if (spec->limits.memory_bytes == 0) {
         copy.limits = plugin_kind_limits(spec->kind);
     }
+    copy.time_factor = MAX(spec->time_factor, 1);
+    copy.limits = plugin_limits_scale(copy.limits, copy.time_factor);
     return copy;
 }
 
@@ -223,7 +225,9 @@ enum err plugin_program_new(const struct plugin_spec *spec,
                        reason.text);
     }
     if (spec->limits.memory_bytes == 0) {
-        program->spec.limits = plugin_kind_limits(load.manifest.kind_id);
+        program->spec.limits =
+            plugin_limits_scale(plugin_kind_limits(load.manifest.kind_id),
+                                program->spec.time_factor);
     }
     *out = program;
     return ERR_NONE;
@@ -388,15 +392,9 @@ int plugin_explain(lua_State *lua)
     return 1;
 }
 
-/* The seed of tm.random. A batch that is sent again has the same seed. */
-static uint64_t plugin_seed(const struct batch_header *header)
+const struct plugin_limits *plugin_limits(const struct plugin *plugin)
 {
-    if (header->producer_id < 0) {
-        return header->crc;
-    }
-    return (uint64_t)header->producer_id * UINT64_C(0x9e3779b97f4a7c15) ^
-           (uint64_t)header->producer_epoch << 32 ^
-           (uint64_t)header->base_sequence;
+    return &plugin->program->spec.limits;
 }
 
 struct allowance plugin_allowance(const struct plugin *plugin, int32_t records,
@@ -409,7 +407,9 @@ struct allowance plugin_allowance(const struct plugin *plugin, int32_t records,
                            limits->byte_ns * (int64_t)bytes,
                        limits->batch_ns_max),
         .byte_ns = limits->input_byte_ns,
-        .max_ns = limits->batch_ns_max};
+        .max_ns = limits->batch_ns_max,
+        .own_ns = limits->batch_ns + limits->record_ns,
+        .own_byte_ns = limits->byte_ns + limits->input_byte_ns};
 }
 
 enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
@@ -426,49 +426,6 @@ enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
 bool plugin_ran_away(const struct plugin *plugin)
 {
     return vm_overran_within(&plugin->vm, PLUGIN_SMALL_INPUT_BYTES);
-}
-
-static int plugin_resume(lua_State *lua)
-{
-    const struct plugin_loop *loop = lua_touserdata(lua, 1);
-
-    plugin_push_context(lua, loop->context, loop->header);
-    for (;;) {
-        lua_settop(lua, 2);
-        lua_pushcfunction(lua, plugin_explain);
-        lua_pushcfunction(lua, loop->run);
-        lua_pushlightuserdata(lua, loop->arg);
-        lua_pushvalue(lua, 2);
-        if (lua_pcall(lua, 2, 0, 3) == LUA_OK) {
-            return 0;
-        }
-        if (vm_is_over_limit(vm_of(lua)) ||
-            !loop->fail(loop->arg,
-                        lua_type(lua, -1) == LUA_TSTRING
-                            ? tm_check_str(lua, -1)
-                            : STR_LIT("an error that is not text"),
-                        false)) {
-            return lua_error(lua);
-        }
-    }
-}
-
-bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
-{
-    enum { ATTEMPTS = 2 };
-
-    plugin->host.random = plugin_seed(loop->header);
-    for (int i = 0; i < ATTEMPTS; i++) {
-        plugin->host.schemas.decoder = loop->context->decoder;
-        if (!plugin_call(plugin, plugin_resume, loop, loop->allowance,
-                         &loop->why)) {
-            return true;
-        }
-        loop->overruns->count++;
-        loop->overruns->runaways += plugin_ran_away(plugin);
-        (void)loop->fail(loop->arg, str_of(loop->why.text), true);
-    }
-    return false;
 }
 
 bool plugin_is_clogged(struct plugin *plugin)

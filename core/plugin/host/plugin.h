@@ -15,9 +15,11 @@
 #include "plugin/host/message.h"
 #include "plugin/host/plugin_kind.h"
 #include "wire/batch.h"
+#include "wire/record.h"
 
-struct asked;      /* plugin/tm/asked.h */
-struct complaints; /* plugin/lua/complaint.h */
+struct asked;         /* plugin/tm/asked.h */
+struct complaints;    /* plugin/lua/complaint.h */
+struct narrow_choice; /* metadata/model/narrow_core.h */
 
 /* A source file, as it is named in messages: "plugins/by-country.lua". */
 struct plugin_file {
@@ -46,6 +48,7 @@ struct plugin_spec {
     struct plugin_topics pipeline; /* for init() too */
     enum plugin_kind kind;         /* a plugin of another kind is refused */
     struct plugin_limits limits;   /* zero: those of the plugin's kind */
+    int32_t time_factor;           /* multiplies the time limits; 0: 1 */
     /* Only a check, before anybody has chosen options: where some are required
      * and none are given, init() does not run. */
     bool is_check;
@@ -165,6 +168,9 @@ struct plugin_context {
 /* Every correct plugin can handle a record of this size within its limits. */
 enum { PLUGIN_SMALL_INPUT_BYTES = 16 << 10 };
 
+/* A hook that cannot take turns gives a batch up after so many overruns. */
+enum { PLUGIN_OVERRUNS_MAX = 50 };
+
 /* How often a plugin ran out of time or memory. */
 struct plugin_overruns {
     int32_t count;
@@ -182,6 +188,19 @@ enum {
     PLUGIN_DEAD_LETTER = -4, /* it returned tm.dead_letter() */
 };
 
+/* How far a partitioner has come in a batch. Zero is the start. */
+struct plugin_progress {
+    struct record_iter iter;
+    struct record record; /* the last one that iter gave */
+    int32_t count;        /* of the records that iter gave */
+    int32_t zero_count;   /* that count when the script last read index 0 */
+    uint64_t random;      /* the state of tm.random */
+    bool has_begun;
+    bool is_pending;    /* the script has not answered for `record` yet */
+    bool is_second_try; /* `record` has exceeded a limit once */
+    bool has_overrun;   /* any record has */
+};
+
 /* The records of one batch, for partition(). */
 struct plugin_batch {
     const struct batch_header *header;
@@ -192,6 +211,8 @@ struct plugin_batch {
     const struct plugin_context *context;
     int32_t lane;       /* the partition that the client addressed */
     int32_t partitions; /* of the topic */
+    /* Gives record.partition in place of the lane; may be NULL. */
+    const struct narrow_choice *choice;
     /* For each partition, whether it takes writes now. NULL: all do. */
     const bool *available;
     bool skips_keyed;   /* the script is not asked about records with a key */
@@ -200,6 +221,7 @@ struct plugin_batch {
      */
     bool is_strict;
     bool has_read_lane;   /* out: the script read record.partition */
+    bool has_read_record; /* out: it read any part of `record` */
     int32_t zero_indexes; /* out: records for which the script read them */
     struct message_store store; /* for the reasons; set its arena */
     int32_t *homes; /* out: for each record a partition or a PLUGIN_ result */
@@ -211,14 +233,29 @@ struct plugin_batch {
     struct plugin_overruns overruns; /* out */
     int32_t failed_record;           /* out: the first failure ... */
     struct why why;                  /* ... and its reason */
+    struct plugin_progress progress; /* private */
 };
 
 /* Sets a record's home to a failure or a verdict. reason: copied. */
 void plugin_batch_note(struct plugin_batch *batch, int32_t index, int32_t home,
                        struct str reason);
 
-/* Asks the script about each record. A record that exceeds time or memory has
- * failed, and the others get time once more; then the rest has failed. */
+enum plugin_turn {
+    PLUGIN_TURN_DONE,  /* each record has a result */
+    PLUGIN_TURN_MORE,  /* other work may run before the next turn */
+    PLUGIN_TURN_STUCK, /* the state reaches no record; why says why */
+};
+
+/* Asks the script about the next records, for 50 to 100 ms of CPU time or until
+ * one exceeds a limit. Such a record gets a second try, and then fails alone.
+ * Each turn may use another state of the program, and has a new ctx. */
+enum plugin_turn plugin_partition_turn(struct plugin *plugin,
+                                       struct plugin_batch *batch,
+                                       struct why *why);
+/* Fails the records that have no result yet. */
+void plugin_partition_fail_rest(struct plugin_batch *batch, struct str reason);
+/* All turns in a row, for trials. After PLUGIN_OVERRUNS_MAX records that exceed
+ * a limit, the rest fails. */
 void plugin_partition(struct plugin *plugin, struct plugin_batch *batch);
 
 /* Whether it ran out of memory since the last check, and data that it kept from

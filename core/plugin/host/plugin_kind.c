@@ -54,6 +54,18 @@ struct plugin_limits plugin_kind_limits(enum plugin_kind kind)
         .limits;
 }
 
+struct plugin_limits plugin_limits_scale(struct plugin_limits limits,
+                                         int32_t factor)
+{
+    limits.batch_ns *= factor;
+    limits.record_ns *= factor;
+    limits.byte_ns *= factor;
+    limits.input_byte_ns *= factor;
+    limits.batch_ns_max *= factor;
+    limits.load_ms *= factor;
+    return limits;
+}
+
 const char *plugin_kind_name(enum plugin_kind kind)
 {
     return plugin_kinds[kind].name;

@@ -36,12 +36,16 @@ struct plugin_limits {
     int64_t record_ns;     /* ... and for each of its records ... */
     int64_t byte_ns;       /* ... and bytes ... */
     int64_t input_byte_ns; /* ... and bytes that the script has reached ... */
-    int64_t batch_ns_max;  /* ... but at most so much */
+    int64_t batch_ns_max;  /* ... but at most so much without a new record */
     int load_ms;           /* to load, with init() */
 };
 
 /* The default limits. PLUGIN_ANY_KIND has enough memory to load any plugin. */
 struct plugin_limits plugin_kind_limits(enum plugin_kind kind);
+
+/* The same limits with `factor` times the time. */
+struct plugin_limits plugin_limits_scale(struct plugin_limits limits,
+                                         int32_t factor);
 
 /* The limits of partitioners. */
 #define PLUGIN_LIMITS plugin_kind_limits(PLUGIN_PARTITIONER)

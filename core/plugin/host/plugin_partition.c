@@ -1,37 +1,36 @@
 /* plugin_partition.c - asks a partitioner about the records of a batch. */
 #include "plugin/host/plugin_private.h"
 
+#include "metadata/model/narrow_core.h"
 #include "plugin/host/chain.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
 
-/* A batch under way. */
+/* One turn of a batch. */
 struct plugin_run {
     struct plugin *plugin;
     struct plugin_batch *batch;
-    struct record_iter iter;
-    int32_t at;      /* the record that the script is called for */
-    bool is_pending; /* the script has not answered for it yet */
-    bool has_lists;  /* the arguments all and available were made */
-    int32_t zero_at; /* the last record for which it read index 0; or -1 */
+    bool has_lists; /* the arguments all and available were made */
+    bool has_reached_record;
 };
 
 /* __index of the lists of partitions. Lua calls it only for a missing index. */
 static int plugin_index_missing(lua_State *lua)
 {
-    struct plugin_run *run = container_of(vm_of(lua), struct plugin, vm)->run;
+    struct plugin_batch *batch =
+        container_of(vm_of(lua), struct plugin, vm)->batch;
 
-    if (run == NULL || lua_type(lua, 2) != LUA_TNUMBER ||
+    if (batch == NULL || lua_type(lua, 2) != LUA_TNUMBER ||
         lua_tonumber(lua, 2) != 0) {
         return 0;
     }
-    if (run->zero_at < 0 && !run->batch->is_strict) {
+    if (batch->zero_indexes == 0 && !batch->is_strict) {
         luaL_where(lua, 1);
         tm_log_pitfall(lua, "%s%s", lua_tostring(lua, -1), PLUGIN_ZERO_INDEX);
     }
-    run->batch->zero_indexes += run->zero_at != run->at;
-    run->zero_at = run->at;
-    return run->batch->is_strict ? luaL_error(lua, "%s", PLUGIN_ZERO_INDEX) : 0;
+    batch->zero_indexes += batch->progress.zero_count != batch->progress.count;
+    batch->progress.zero_count = batch->progress.count;
+    return batch->is_strict ? luaL_error(lua, "%s", PLUGIN_ZERO_INDEX) : 0;
 }
 
 /* Lets the list at the top report a read of index 0. */
@@ -160,7 +159,7 @@ static void plugin_take_verdict(lua_State *lua, const struct plugin_run *run)
                                       chain_fate_name(fate)));
     }
     plugin_batch_note(
-        run->batch, run->at,
+        run->batch, run->batch->progress.count - 1,
         fate == CHAIN_REJECT ? PLUGIN_REJECTED : PLUGIN_DEAD_LETTER, reason);
 }
 
@@ -177,7 +176,7 @@ static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
             plugin_refuse(run->plugin, PLUGIN_PARTITION,
                           luaL_tolstring(lua, -1, NULL));
         }
-        batch->homes[run->at] = PLUGIN_KEEP;
+        batch->homes[batch->progress.count - 1] = PLUGIN_KEEP;
         return;
     }
     if (type != LUA_TNUMBER) {
@@ -199,11 +198,11 @@ static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
                           luaL_tolstring(lua, -2, NULL), (int)batch->partitions,
                           (int)batch->partitions - 1));
     }
-    batch->homes[run->at] = (int32_t)home;
+    batch->homes[batch->progress.count - 1] = (int32_t)home;
 }
 
 /* Pushes the lists of all and of the available partitions. They are made once
- * for a batch: a topic may have thousands, and every record may fail. */
+ * for a turn: a topic may have thousands, and every record may fail. */
 static void plugin_push_lists(lua_State *lua, struct plugin_run *run)
 {
     if (run->has_lists) {
@@ -218,87 +217,170 @@ static void plugin_push_lists(lua_State *lua, struct plugin_run *run)
     run->has_lists = true;
 }
 
-/* Calls the script for the remaining records. */
+/* Moves to the next record that the script is asked about, unless it still owes
+ * the answer for the current one. */
+static bool plugin_next_record(struct plugin_batch *batch)
+{
+    struct plugin_progress *at = &batch->progress;
+
+    if (!at->has_begun) {
+        at->has_begun = true;
+        at->random = plugin_seed(batch->header);
+        record_iter_init(&at->iter, batch->header, batch->payload);
+    }
+    while (!at->is_pending && record_iter_next(&at->iter, &at->record)) {
+        batch->homes[at->count++] = PLUGIN_KEEP;
+        at->is_second_try = false;
+        at->is_pending = !(str_is_null(at->record.key) ? batch->skips_unkeyed
+                                                       : batch->skips_keyed);
+    }
+    return at->is_pending;
+}
+
+/* Makes the current record the script's argument `record`. MAY_LJMP. */
+static void plugin_show_record(struct plugin *plugin,
+                               const struct plugin_batch *batch)
+{
+    struct plugin_record *shown = plugin->record;
+
+    shown->record = batch->progress.record;
+    shown->timestamp = record_timestamp(batch->header, &shown->record);
+    if (batch->choice != NULL) {
+        shown->partition = narrow_choose(batch->choice, shown->record.key);
+    }
+    plugin_begin_record(plugin, plugin_record_size(&shown->record));
+    if (batch->plain_values != NULL) {
+        shown->plain_value = &batch->plain_values[batch->progress.count - 1];
+        vm_grow_input(&plugin->vm, shown->plain_value->len);
+    }
+}
+
+/* Calls the script for the remaining records, until the turn is over. */
 static int plugin_run_records(lua_State *lua)
 {
     enum { RUN = 1, CONTEXT, HOOK, ALL, AVAILABLE, RECORD };
     struct plugin_run *run = lua_touserdata(lua, RUN);
+    struct plugin *plugin = run->plugin;
     struct plugin_batch *batch = run->batch;
-    struct plugin_record *shown = run->plugin->record;
+    struct plugin_record *shown = plugin->record;
+    int64_t turn_ns = plugin_limits(plugin)->batch_ns_max;
 
-    plugin_push_hook(run->plugin, PLUGIN_PARTITION);
+    plugin_push_hook(plugin, PLUGIN_PARTITION);
     plugin_push_lists(lua, run);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, run->plugin->record_ref);
-    *shown = (struct plugin_record){.partition = batch->lane, .is_there = true};
-    while (record_iter_next(&run->iter, &shown->record)) {
-        const struct record *record = &shown->record;
-
-        run->at++;
-        if (str_is_null(record->key) ? batch->skips_unkeyed
-                                     : batch->skips_keyed) {
-            batch->homes[run->at] = PLUGIN_KEEP;
-            continue;
-        }
-        run->is_pending = true;
-        shown->timestamp = record_timestamp(batch->header, record);
-        vm_begin_input(&run->plugin->vm, plugin_record_size(record));
-        if (batch->plain_values != NULL) {
-            shown->plain_value = &batch->plain_values[run->at];
-            vm_grow_input(&run->plugin->vm, shown->plain_value->len);
-        }
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, plugin->record_ref);
+    while (plugin_next_record(batch) && plugin->loop->used_ns < turn_ns) {
+        run->has_reached_record = true;
+        plugin_show_record(plugin, batch);
         lua_pushvalue(lua, HOOK);
-        if (str_is_null(record->key)) {
+        if (str_is_null(shown->record.key)) {
             lua_pushnil(lua);
         } else {
-            lua_pushlstring(lua, record->key.ptr, record->key.len);
+            lua_pushlstring(lua, shown->record.key.ptr, shown->record.key.len);
         }
         lua_pushvalue(lua, ALL);
         lua_pushvalue(lua, AVAILABLE);
         lua_pushvalue(lua, RECORD);
         lua_pushvalue(lua, CONTEXT);
-        run->plugin->host.has_made_verdict = false;
+        plugin->host.has_made_verdict = false;
         lua_call(lua, 5, 2);
-        batch->has_read_lane |= shown->was_partition_read;
-        plugin_check_verdict(run->plugin, lua_type(lua, -2) == LUA_TUSERDATA);
+        plugin_check_verdict(plugin, lua_type(lua, -2) == LUA_TUSERDATA);
         plugin_take_home(lua, run);
-        run->is_pending = false;
+        batch->progress.is_pending = false;
         lua_settop(lua, RECORD);
     }
     return 0;
 }
 
+static void plugin_fail_pending(struct plugin_batch *batch, struct str reason)
+{
+    batch->progress.is_pending = false;
+    plugin_batch_note(batch, batch->progress.count - 1, PLUGIN_FAILED, reason);
+}
+
+/* The loop's fail() */
 static bool plugin_fail_record(void *arg, struct str reason, bool is_overrun)
 {
     struct plugin_run *run = arg;
 
     (void)is_overrun;
-    if (!run->is_pending) {
+    if (!run->has_reached_record || !run->batch->progress.is_pending) {
         return false;
     }
-    run->is_pending = false;
-    plugin_batch_note(run->batch, run->at, PLUGIN_FAILED, reason);
+    plugin_fail_pending(run->batch, reason);
     return true;
 }
 
-void plugin_partition(struct plugin *plugin, struct plugin_batch *batch)
+/* The first overrun may have another cause than the record, such as a full
+ * cache of the script or a stall of the machine. */
+static void plugin_take_overrun(struct plugin *plugin,
+                                struct plugin_batch *batch, struct str reason)
 {
-    int32_t count = batch->header->record_count;
-    struct plugin_run run = {
-        .plugin = plugin, .batch = batch, .at = -1, .zero_at = -1};
+    struct plugin_progress *at = &batch->progress;
+
+    at->has_overrun = true;
+    if (at->is_pending && at->is_second_try) {
+        batch->overruns.count++;
+        batch->overruns.runaways += plugin_ran_away(plugin);
+        plugin_fail_pending(batch, reason);
+    }
+    at->is_second_try = true;
+}
+
+enum plugin_turn plugin_partition_turn(struct plugin *plugin,
+                                       struct plugin_batch *batch,
+                                       struct why *why)
+{
+    struct plugin_progress *at = &batch->progress;
+    struct plugin_run run = {.plugin = plugin, .batch = batch};
     struct plugin_loop loop = {.run = plugin_run_records,
                                .fail = plugin_fail_record,
                                .arg = &run,
                                .context = batch->context,
-                               .header = batch->header,
-                               .allowance = plugin_allowance(plugin, count, 0),
-                               .overruns = &batch->overruns};
+                               .header = batch->header};
+    bool has_overrun;
 
-    record_iter_init(&run.iter, batch->header, batch->payload);
-    plugin->run = &run;
-    if (!plugin_loop(plugin, &loop)) {
-        for (int32_t i = run.at + 1; i < count; i++) {
-            plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(loop.why.text));
-        }
+    if (!plugin_next_record(batch)) {
+        return PLUGIN_TURN_DONE;
     }
-    plugin->run = NULL;
+    *plugin->record =
+        (struct plugin_record){.partition = batch->lane, .is_there = true};
+    plugin->batch = batch;
+    plugin->host.random = at->random;
+    has_overrun = !plugin_loop_once(plugin, &loop, at->has_overrun);
+    at->random = plugin->host.random;
+    plugin->batch = NULL;
+    batch->has_read_record |= plugin->record->was_read;
+    batch->has_read_lane |= plugin->record->was_partition_read;
+    if (has_overrun && !run.has_reached_record && at->is_second_try) {
+        *why = loop.why;
+        return PLUGIN_TURN_STUCK;
+    }
+    if (has_overrun) {
+        plugin_take_overrun(plugin, batch, str_of(loop.why.text));
+    }
+    return plugin_next_record(batch) ? PLUGIN_TURN_MORE : PLUGIN_TURN_DONE;
+}
+
+void plugin_partition_fail_rest(struct plugin_batch *batch, struct str reason)
+{
+    while (plugin_next_record(batch)) {
+        plugin_fail_pending(batch, reason);
+    }
+}
+
+void plugin_partition(struct plugin *plugin, struct plugin_batch *batch)
+{
+    struct why why;
+    enum plugin_turn turn;
+
+    batch->progress = (struct plugin_progress){0};
+    do {
+        turn = plugin_partition_turn(plugin, batch, &why);
+    } while (turn == PLUGIN_TURN_MORE &&
+             batch->overruns.count < PLUGIN_OVERRUNS_MAX);
+    if (turn == PLUGIN_TURN_STUCK) {
+        batch->overruns.count++;
+    }
+    plugin_partition_fail_rest(
+        batch, str_of(turn == PLUGIN_TURN_STUCK ? why.text : batch->why.text));
 }

@@ -17,8 +17,9 @@ struct plugin {
     enum plugin_hook hook;        /* that was pushed last */
     int close_ref;
     int record_ref;
-    int all_ref;            /* the list of partitions */
-    struct plugin_run *run; /* of plugin_partition(); NULL: none */
+    int all_ref;                /* the list of partitions */
+    struct plugin_batch *batch; /* of a partitioner's turn; NULL: none */
+    struct plugin_loop *loop;   /* that is running */
     int64_t wrong_home_max; /* the highest result that was not a partition */
     size_t loaded_bytes;    /* of the state after init() */
     bool ran_out_of_memory; /* since plugin_is_clogged() */
@@ -26,6 +27,9 @@ struct plugin {
     int64_t grace_ms;                        /* of env.grace */
     int64_t retention_ms;                    /* of env.retention */
 };
+
+/* The limits of the plugin's program. */
+const struct plugin_limits *plugin_limits(const struct plugin *plugin);
 
 /* The processor time for a call with so many records and bytes. An assignor's
  * time depends on neither. */
@@ -50,15 +54,40 @@ struct plugin_loop {
     void *arg;
     const struct plugin_context *context;
     const struct batch_header *header;
-    struct allowance allowance;
+    size_t bytes;                     /* of all records */
     struct plugin_overruns *overruns; /* is added to */
     struct why why;                   /* out: of the last overrun */
+    int64_t used_ns;     /* out: until the allowance was last renewed */
+    int64_t used_ns_max; /* beyond this, the next record overruns; 0: none */
 };
 
-/* Runs the loop, and resumes it after each error, so all records share one
- * deadline and one ctx. After an overrun, the remaining records get the time
- * once more. Returns false if a second overrun ended the loop. */
+/* The seed of tm.random. A batch that is sent again has the same seed. */
+uint64_t plugin_seed(const struct batch_header *header);
+
+/* Runs the loop with one ctx, and resumes it after each error of the script.
+ * Returns false after an overrun, whose record it leaves to the caller.
+ * follows_overrun: a record gets little more than its own time, so that a batch
+ * of endless loops does not take the time of the whole batch for each one. */
+bool plugin_loop_once(struct plugin *plugin, struct plugin_loop *loop,
+                      bool follows_overrun);
+/* The same to the end of the batch; a record that overruns fails alone. Returns
+ * false if it gave the remaining records up: after PLUGIN_OVERRUNS_MAX
+ * overruns, or when the other records have used twice the time of the batch. */
 bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop);
+
+/* Private: the rare case of plugin_begin_record(). MAY_LJMP. */
+void plugin_renew_time(struct plugin *plugin, size_t bytes);
+
+/* Announces the loop's next record, which does not pay for the time of earlier
+ * ones. MAY_LJMP. */
+static inline void plugin_begin_record(struct plugin *plugin, size_t bytes)
+{
+    if (vm_is_short_of_time(&plugin->vm)) {
+        plugin_renew_time(plugin, bytes);
+    } else {
+        vm_begin_input(&plugin->vm, bytes);
+    }
+}
 
 /* Lua's message handler for the call of a hook: see traceback.h. */
 int plugin_explain(lua_State *lua);

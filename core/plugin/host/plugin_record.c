@@ -68,6 +68,7 @@ static const char plugin_record_name[] = "record";
 static struct plugin_record *plugin_record_present(lua_State *lua,
                                                    struct plugin_record *it)
 {
+    it->was_read = true;
     if (!it->is_there) {
         luaL_error(lua, "the record is gone: it can be read only during the "
                         "call that it was given to");

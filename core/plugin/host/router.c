@@ -189,7 +189,7 @@ static int router_call(lua_State *lua)
     plugin_set_text(lua, "group", batch->group);
     plugin_set_text(lua, "topic", batch->context->topic);
     while (router_next(pass)) {
-        vm_begin_input(&plugin->vm, plugin_record_size(&pass->record));
+        plugin_begin_record(plugin, plugin_record_size(&pass->record));
         plugin->host.has_made_verdict = false;
         *plugin->record = (struct plugin_record){
             .record = pass->record,
@@ -250,15 +250,13 @@ void router_run(struct plugin *plugin, struct router_batch *batch,
     const struct batch_header *header = batch->header;
     struct router_pass pass = {
         .plugin = plugin, .batch = batch, .store.arena = arena};
-    struct plugin_loop loop = {
-        .run = router_call,
-        .fail = router_fail,
-        .arg = &pass,
-        .context = batch->context,
-        .header = header,
-        .allowance =
-            plugin_allowance(plugin, header->record_count, batch->payload.len),
-        .overruns = &batch->tally.overruns};
+    struct plugin_loop loop = {.run = router_call,
+                               .fail = router_fail,
+                               .arg = &pass,
+                               .context = batch->context,
+                               .header = header,
+                               .bytes = batch->payload.len,
+                               .overruns = &batch->tally.overruns};
 
     batch->results = arena_array(arena, (size_t)header->record_count,
                                  sizeof(batch->results[0]));

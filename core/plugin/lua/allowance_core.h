@@ -7,6 +7,10 @@
  * reserve, which starts only when a reading finds the script running. With a
  * reading every ALLOWANCE_TICK_NS, the reserve delays no timeout.
  *
+ * In a call with many inputs, the reserve may start at an input that has used
+ * hardly any time. That input gets at least its own time, and the caller renews
+ * the allowance before the next one. So no input pays for earlier ones.
+ *
  * Pure. */
 #ifndef SCRIPT_ALLOWANCE_CORE_H
 #define SCRIPT_ALLOWANCE_CORE_H
@@ -20,16 +24,19 @@ struct allowance {
     int64_t base_ns;
     int64_t byte_ns; /* more for each byte that the script has been given ... */
     int64_t max_ns;  /* ... up to this total; 0: base_ns */
+    int64_t own_ns;  /* the own time of an input ... */
+    int64_t own_byte_ns; /* ... and of each of its bytes, up to max_ns */
 };
 
 /* One call. A signal handler may read and change it. */
 struct allowance_use {
     struct allowance allowance;
-    volatile int64_t begun_ns; /* rises by the time that does not count */
-    volatile size_t bytes;     /* of all inputs so far */
-    volatile uint32_t inputs;  /* so far; the script is at the last one */
-    uint32_t reserve_input;    /* the input at which the reserve started */
-    bool is_in_reserve;
+    volatile int64_t begun_ns;     /* rises by the time that does not count */
+    volatile size_t bytes;         /* of all inputs so far */
+    volatile uint32_t inputs;      /* so far; the script is at the last one */
+    volatile size_t earlier_bytes; /* of the inputs before the last one */
+    uint32_t reserve_input;        /* the input at which the reserve started */
+    volatile bool is_in_reserve;
 };
 
 /* The time for the inputs so far. */

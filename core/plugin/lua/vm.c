@@ -19,6 +19,7 @@
 #include "plugin/lua/sandbox.h"
 #include "plugin/lua/watchdog.h"
 #include <lauxlib.h>
+#include <stdatomic.h>
 
 #define VM_LATE "took more than"
 #define VM_FULL "not enough memory" /* Lua's words */
@@ -191,6 +192,23 @@ static void vm_add_time(struct vm *vm, int64_t added_ns)
     vm->is_paused = true; /* a reading may change begun_ns too */
     vm->time.begun_ns += added_ns;
     vm->is_paused = false;
+}
+
+int64_t vm_renew_time(struct vm *vm)
+{
+    int64_t now_ns = watchdog_cpu_ns();
+    int64_t used_ns;
+
+    vm->is_paused = true;
+    atomic_signal_fence(memory_order_seq_cst);
+    used_ns = now_ns - vm->time.begun_ns;
+    vm->time = (struct allowance_use){.allowance = vm->time.allowance,
+                                      .begun_ns = now_ns};
+    vm->expired = false;
+    atomic_signal_fence(memory_order_seq_cst);
+    vm->is_paused = false;
+    vm_arm(vm);
+    return used_ns;
 }
 
 void vm_call_setup(lua_State *lua, int arguments)

@@ -104,6 +104,7 @@ static inline void vm_mark_input_large(struct vm *vm)
 static inline void vm_begin_input(struct vm *vm, size_t bytes)
 {
     vm->time.inputs++;
+    vm->time.earlier_bytes = vm->time.bytes;
     vm->input_bytes = 0;
     vm_grow_input(vm, bytes);
     if (vm->is_due || vm->used_bytes > vm->tidy_bytes) {
@@ -121,6 +122,10 @@ static inline bool vm_is_short_of_time(const struct vm *vm)
 {
     return vm->time.is_in_reserve;
 }
+
+/* Gives the running call its whole allowance again. Returns the time that it
+ * has used. Call it between two inputs. */
+int64_t vm_renew_time(struct vm *vm);
 
 /* Raises as if the time were over, so pcall() cannot go on. MAY_LJMP. */
 void vm_halt(lua_State *lua);

@@ -16,6 +16,7 @@
 #include "plugin/route/route.h"
 
 struct lane_host;
+struct sift;
 struct job;
 
 /* Something that the lane is to hear, in its turn. */
@@ -44,6 +45,7 @@ struct job {
     bool is_answered;           /* but the answer waits until they are not */
     bool is_whole;              /* the plugin leaves all records in the lane */
     _Atomic bool is_released;   /* by the lane: nobody wants its result */
+    _Atomic bool is_late;       /* its client's time is over */
     struct job_result result;
     struct job_result leave;   /* the client's time is over */
     struct job_result written; /* a whole batch is in the log */
@@ -51,6 +53,7 @@ struct job {
     /* Work of a plugin thread. */
     struct arena arena; /* of parts */
     struct work work;
+    struct sift *sift;          /* between two turns; otherwise NULL */
     struct plugin_set *plugins; /* a reference; NULL: all were detached */
     struct topic *topic;        /* a reference */
     struct topic *dead_letters; /* a reference; NULL: there is no TOPIC.dlq */

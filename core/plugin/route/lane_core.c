@@ -13,7 +13,9 @@ struct lane *lane_open(const struct lane_options *options)
          options->partition <= LANE_ID_PARTITION_MAX);
     lane->options = *options;
     list_init(&lane->idle);
-    list_init(&lane->asked);
+    for (size_t i = 0; i < LANE_QUEUES; i++) {
+        list_init(&lane->asked[i]);
+    }
     list_init(&lane->plain);
     list_init(&lane->requests);
     list_init(&lane->writes);
@@ -48,6 +50,18 @@ static void lane_free_clients(struct lane *lane)
     map_fini(&lane->clients);
 }
 
+static void lane_free_taken_back(struct list *asked)
+{
+    list_each_safe(node, asked)
+    {
+        struct lane_batch *batch = container_of(node, struct lane_batch, asked);
+
+        if (batch->is_taken_back) {
+            lane_batch_free(batch);
+        }
+    }
+}
+
 void lane_close(struct lane *lane)
 {
     struct str key;
@@ -62,13 +76,8 @@ void lane_close(struct lane *lane)
         mem_free(home);
     }
     map_fini(&lane->homes);
-    list_each_safe(node, &lane->asked)
-    {
-        struct lane_batch *batch = container_of(node, struct lane_batch, asked);
-
-        if (batch->is_taken_back) {
-            lane_batch_free(batch);
-        }
+    for (size_t i = 0; i < LANE_QUEUES; i++) {
+        lane_free_taken_back(&lane->asked[i]);
     }
     lane_free_clients(lane);
     lane_free_batches(&lane->plain);
@@ -101,7 +110,7 @@ static void lane_ask(struct lane *lane, struct lane_batch *batch,
     effect->parts = batch->parts;
     effect->parts_count = batch->parts_count;
     effect->value = (struct str){batch->memo, batch->memo_bytes};
-    list_push(&lane->asked, &batch->asked);
+    list_push(&lane->asked[lane_queue_of(batch->source)], &batch->asked);
 }
 
 static void lane_begin_batch(struct lane *lane, struct lane_client *client,
@@ -432,6 +441,7 @@ void lane_decided(struct lane *lane, struct lane_request *request,
                   struct lane_effects *out)
 {
     struct lane_batch *batch = request->batch;
+    struct list *asked = &lane->asked[lane_queue_of(request)];
 
     must(batch->source == request && !batch->is_decided);
     batch->is_decided = true;
@@ -444,8 +454,8 @@ void lane_decided(struct lane *lane, struct lane_request *request,
         lane_parts_set(batch, decision->parts, decision->parts_count);
         lane_batch_set_memo(batch, decision->memo);
     }
-    while (!list_is_empty(&lane->asked)) {
-        batch = container_of(lane->asked.next, struct lane_batch, asked);
+    while (!list_is_empty(asked)) {
+        batch = container_of(asked->next, struct lane_batch, asked);
         if (!batch->is_decided) {
             break;
         }

@@ -109,6 +109,7 @@ struct lane_request {
     int16_t producer_epoch;
     int32_t base_sequence;
     int64_t serial;   /* of its transaction; 0: it is not transactional */
+    uint64_t sender;  /* stands for its connection */
     int64_t stamp_ms; /* its arrival, if that is later than the lane's time */
     int32_t count;    /* of records */
     uint32_t bytes;   /* that the caller holds for it */
@@ -129,9 +130,21 @@ struct lane_request {
     struct list waiting;
 };
 
+/* Clients take turns at the plugin, so that a slow batch does not hold up the
+ * whole lane. Only the batches of one queue keep their order. */
+enum { LANE_QUEUES = 16 };
+
+static inline uint32_t lane_queue_of(const struct lane_request *request)
+{
+    return (uint32_t)((request->producer_id >= 0
+                           ? (uint64_t)request->producer_id
+                           : request->sender) %
+                      LANE_QUEUES);
+}
+
 enum lane_effect_kind {
     /* Let the plugin decide about the records of the request, in the order of
-     * these effects; then lane_decided(). */
+     * these effects for its queue; then lane_decided(). */
     LANE_ASK,
     /* Cut the request's bytes into `parts`, without asking the plugin; then
      * lane_decided() with LANE_SPLIT. If that is not possible: LANE_REJECTED

@@ -235,8 +235,12 @@ static void lane_host_give_up_late(struct lane_host *host, int64_t now_ms)
     {
         struct job *job = container_of(node, struct job, node);
 
-        if (job->asker != NULL && !job->is_answered &&
-            job->asker->deadline_ms <= now_ms && lane_host_may_leave(job)) {
+        if (job->asker == NULL || job->is_answered ||
+            job->asker->deadline_ms > now_ms) {
+            continue;
+        }
+        job->is_late = true;
+        if (lane_host_may_leave(job)) {
             if (job->is_whole && job->write.replica == NULL) {
                 job_keep_batch(job); /* it waits for its turn */
             }

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/work_turn.h"
 #include "plugin/route/sift.h"
 
 /* Frees the job if the lane has forgotten it and nothing needs it. */
@@ -110,8 +111,8 @@ static void lane_host_decide_run(struct work *work)
 {
     struct job *job = container_of(work, struct job, work);
 
-    if (!job->is_released) {
-        sift_decide(job);
+    if (!sift_decide(job)) {
+        work_ask_for_turn();
     }
 }
 
@@ -124,13 +125,17 @@ static void lane_host_cut_run(struct work *work)
     }
 }
 
+/* Topics take turns at the plugin threads, and so do the queues of a topic's
+ * lanes. A lane is larger than LANE_QUEUES bytes, so the keys are distinct. */
 static void lane_host_compute(struct job *job, void (*run)(struct work *work))
 {
     job->is_busy = true;
     job->in_flight++;
     job->work = (struct work){.run = run,
                               .done = lane_host_worked,
-                              .key = (uint64_t)(uintptr_t)job->host};
+                              .key = (uint64_t)(uintptr_t)job->host +
+                                     lane_queue_of(&job->request),
+                              .client = (uint64_t)(uintptr_t)job->plugins};
     delivery_expect_receipts(job->host->route, 1);
     env_compute(job->host->env, &job->work);
 }

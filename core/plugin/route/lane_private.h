@@ -176,15 +176,15 @@ struct lane {
     struct lane_options options;
     struct lane_gates gates; /* until lane_seeded() */
     int64_t now_ms;
-    struct map clients;   /* by id */
-    struct list idle;     /* clients, the longest silent first */
-    struct map homes;     /* that were busy or probed, by struct receipt_home */
-    struct list asked;    /* batches, in the order of the lane */
-    struct list plain;    /* batches without a client */
-    struct list requests; /* all that were not released */
-    uint64_t bytes;       /* of them */
-    int64_t order;        /* of the next part */
-    struct list writes;   /* to the journal */
+    struct map clients; /* by id */
+    struct list idle;   /* clients, the longest silent first */
+    struct map homes;   /* that were busy or probed, by struct receipt_home */
+    struct list asked[LANE_QUEUES]; /* batches, in the order of the lane */
+    struct list plain;              /* batches without a client */
+    struct list requests;           /* all that were not released */
+    uint64_t bytes;                 /* of them */
+    int64_t order;                  /* of the next part */
+    struct list writes;             /* to the journal */
     uint64_t next_write;
     int16_t first_epoch;    /* for parts of a client that is not known */
     uint64_t journal_bytes; /* since the last note began */

@@ -1,16 +1,13 @@
 /* partitioner.c - the plugin that decides where the records of a topic go.
  *
- * Unless the attachment exempts the client or the plugin is disabled, the
- * script gives each record a home or a verdict. Undecided records stay, and
- * on_error applies to failures. */
+ * Unless the attachment exempts the client, the script gives each record a home
+ * or a verdict. Undecided records stay, and on_error applies to the records at
+ * which the script has failed. */
 #include "plugin/route/partitioner.h"
 
-#include "base/checksum.h"
 #include "base/murmur2.h"
 #include "base/trace.h"
-
-/* The first records of a batch tell whether the plugin hashes as clients do. */
-enum { PARTITIONER_SAMPLE_RECORDS = 16 };
+#include "plugin/route/moves.h"
 
 /* Where a record goes that the script failed at. */
 static int32_t partitioner_fallback(const struct attachment *partitioner,
@@ -28,47 +25,25 @@ static int32_t partitioner_fallback(const struct attachment *partitioner,
                : PLUGIN_KEEP;
 }
 
-/* Whether apply_to names the record with this key. */
-static bool partitioner_is_for(const struct attachment *partitioner,
-                               struct str key)
-{
-    return partitioner->apply_to == ATTACHMENT_ALL ||
-           (partitioner->apply_to == ATTACHMENT_KEYED) == !str_is_null(key);
-}
-
-/* Fails all records that the script would have been asked about. */
-static void partitioner_fail(const struct attachment *partitioner,
-                             struct plugin_batch *batch, const char *reason)
-{
-    struct record_iter iter;
-    struct record record;
-
-    record_iter_init(&iter, batch->header, batch->payload);
-    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
-        if (partitioner_is_for(partitioner, record.key)) {
-            plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(reason));
-        } else {
-            batch->homes[i] = PLUGIN_KEEP;
-        }
-    }
-}
-
-/* Gives records that failed the home that on_error names. After a timeout,
- * records are among them that the plugin is not for: they stay. */
-static void partitioner_settle_failures(const struct attachment *partitioner,
+/* Gives records that failed the home that on_error names. */
+static void partitioner_settle_failures(struct runner *runner,
                                         struct partitioner_ask *ask)
 {
+    const struct attachment *partitioner = runner_attachment(runner);
     struct record_iter iter;
     struct record record;
+    int32_t kept = 0;
 
     record_iter_init(&iter, ask->header, ask->payload);
     for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
         if (ask->homes[i] == PLUGIN_FAILED) {
-            ask->homes[i] =
-                partitioner_is_for(partitioner, record.key)
-                    ? partitioner_fallback(partitioner, ask, record.key)
-                    : PLUGIN_KEEP;
+            ask->homes[i] = partitioner_fallback(partitioner, ask, record.key);
+            kept += ask->homes[i] == PLUGIN_KEEP;
         }
+    }
+    if (kept > 0 && partitioner->mode == ATTACHMENT_LIVE &&
+        ask->batch.rejections == 0) {
+        runner_note_misplaced(runner, kept, ask->now_ms);
     }
 }
 
@@ -92,67 +67,22 @@ static void partitioner_settle_verdicts(struct runner *runner,
     runner_add(runner, RUNNER_REJECTED, batch->rejections);
 }
 
-/* The hash of clients that agrees with the plugin about the first keys. */
-static enum splits_hash partitioner_find_hash(const struct partitioner_ask *ask)
+/* Gives undecided records the partition that their client would have chosen
+ * among all, so that they do not pile up in the few that `narrow` lists. */
+static void partitioner_choose_for_client(struct partitioner_ask *ask)
 {
+    int32_t count = ask->header->record_count;
     struct record_iter iter;
     struct record record;
-    bool has_key = false;
-    bool is_murmur2 = true;
-    bool is_crc32 = true;
 
+    while (count > 0 && ask->homes[count - 1] != PLUGIN_KEEP) {
+        count--;
+    }
     record_iter_init(&iter, ask->header, ask->payload);
-    for (int32_t i = 0;
-         i < PARTITIONER_SAMPLE_RECORDS && record_iter_next(&iter, &record);
-         i++) {
-        int32_t home = ask->homes[i];
-
-        if (home >= 0 && record.key.len > 0) {
-            has_key = true;
-            is_murmur2 = is_murmur2 &&
-                         murmur2_partition(record.key, ask->partitions) == home;
-            is_crc32 = is_crc32 &&
-                       checksum_crc32(record.key) % (uint32_t)ask->partitions ==
-                           (uint32_t)home;
-        } else if (home >= 0 && home != ask->lane) {
-            return SPLITS_NO_HASH;
+    for (int32_t i = 0; i < count && record_iter_next(&iter, &record); i++) {
+        if (ask->homes[i] == PLUGIN_KEEP) {
+            ask->homes[i] = narrow_choose(&ask->choice, record.key);
         }
-    }
-    if (!has_key || is_murmur2 == is_crc32) {
-        return SPLITS_NO_HASH;
-    }
-    return is_murmur2 ? SPLITS_MURMUR2 : SPLITS_CRC32;
-}
-
-/* Counts the batch if its records have several homes. */
-static void partitioner_count_parts(struct runner *runner,
-                                    const struct partitioner_ask *ask)
-{
-    bool *is_home =
-        arena_array(ask->arena, (size_t)ask->partitions, sizeof(bool));
-    struct splits_batch batch = {.client_id = ask->context->client_id,
-                                 .software = ask->software,
-                                 .sender = ask->sender,
-                                 .lane = ask->lane,
-                                 .now_ms = ask->now_ms};
-
-    for (int32_t i = 0; i < ask->header->record_count; i++) {
-        if (ask->homes[i] >= 0) {
-            batch.records++;
-            batch.parts += !is_home[ask->homes[i]];
-            is_home[ask->homes[i]] = true;
-        }
-    }
-    if (batch.parts < 2) {
-        return;
-    }
-    runner_add(runner, RUNNER_SPLIT_BATCHES, 1);
-    runner_add(runner, RUNNER_SPLIT_RECORDS, batch.records);
-    runner_add(runner, RUNNER_PARTS, batch.parts);
-    if (runner_attachment(runner)->mode == ATTACHMENT_LIVE &&
-        splits_is_bad(batch.records, batch.parts)) {
-        batch.hash = partitioner_find_hash(ask);
-        runner_note_split(runner, &batch);
     }
 }
 
@@ -166,7 +96,7 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
     bool uses_lane = batch->has_read_lane;
 
     if (batch->failures > 0) {
-        partitioner_settle_failures(runner_attachment(runner), ask);
+        partitioner_settle_failures(runner, ask);
     }
     if (batch->reasons != NULL) {
         partitioner_settle_verdicts(runner, ask, batch);
@@ -174,6 +104,9 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
     if (batch->rejections > 0 &&
         runner_attachment(runner)->mode == ATTACHMENT_LIVE) {
         return PARTITIONER_REJECTS;
+    }
+    if (batch->choice != NULL) {
+        partitioner_choose_for_client(ask);
     }
     for (int32_t i = 0; i < ask->header->record_count; i++) {
         if (ask->homes[i] == PLUGIN_KEEP) {
@@ -189,7 +122,7 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
     }
     runner_add(runner, RUNNER_MOVED, moved);
     if (moved > 0) {
-        partitioner_count_parts(runner, ask);
+        moves_note(runner, ask);
     }
     return all_stay || runner_attachment(runner)->mode != ATTACHMENT_LIVE
                ? PARTITIONER_STAYS
@@ -218,11 +151,70 @@ partitioner_group_failures(const struct plugin_batch *batch)
     return groups;
 }
 
-/* Runs the script, or fails for it if it is disabled or cannot be opened.
- * Returns whether the script gave its own answer for every record. */
-static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
-                            struct plugin_batch *batch)
+/* Whether failures refuse the batch. An error of the script repeats for its
+ * key, so the fallback always gives that key the same partition. Other failures
+ * pass, and would leave the key in two partitions, where compaction cannot
+ * remove its old value. */
+static bool partitioner_refuses(const struct attachment *partitioner,
+                                const struct partitioner_ask *ask,
+                                bool is_absent)
 {
+    if (ask->batch.failures == 0 || partitioner->mode != ATTACHMENT_LIVE ||
+        partitioner->on_error == ATTACHMENT_DEAD_LETTER) {
+        return false;
+    }
+    return partitioner->on_error == ATTACHMENT_REJECT ||
+           (ask->is_compacted && (is_absent || ask->batch.overruns.count > 0));
+}
+
+/* Ends the call, and reports the batch's failures. */
+static void partitioner_leave(struct runner *runner, struct runner_call *call,
+                              const struct plugin_batch *batch)
+{
+    call->failures = batch->failures;
+    call->reasons = partitioner_group_failures(batch);
+    call->timed_out = batch->overruns.count > 0;
+    call->ran_away = batch->overruns.runaways > 0 &&
+                     runner_attachment(runner)->mode != ATTACHMENT_LIVE;
+    runner_leave(runner, call);
+    runner_add(runner, RUNNER_ZERO_INDEX, batch->zero_indexes);
+}
+
+/* The verdict on a batch after its last turn. unasked: the records for which
+ * the script could not be asked, which have failed for that reason. */
+static enum partitioner_verdict partitioner_judge(struct runner *runner,
+                                                  struct partitioner_ask *ask,
+                                                  int32_t unasked,
+                                                  const struct why *absence)
+{
+    const struct attachment *partitioner = runner_attachment(runner);
+    struct plugin_batch *batch = &ask->batch;
+
+    ask->reasons = batch->reasons;
+    ask->failed_record = batch->failed_record;
+    ask->reason = batch->why;
+    if (unasked > 0 && partitioner->mode == ATTACHMENT_LIVE &&
+        partitioner->on_error == ATTACHMENT_KEEP) {
+        ask->reason = *absence;
+        return PARTITIONER_WAITS;
+    }
+    if (!partitioner_refuses(partitioner, ask, unasked > 0)) {
+        return partitioner_settle(runner, ask, batch);
+    }
+    if (partitioner->on_error != ATTACHMENT_REJECT) {
+        (void)why_wrap(&ask->reason, ERR_INVALID,
+                       "a compacted topic cannot store the key elsewhere");
+    }
+    return PARTITIONER_FAILS;
+}
+
+/* Runs the script for one turn. A batch that is refused anyway, or that nobody
+ * waits for, gets no further turn. */
+static enum partitioner_verdict partitioner_run(struct runner *runner,
+                                                struct partitioner_ask *ask)
+{
+    const struct attachment *partitioner = runner_attachment(runner);
+    struct plugin_batch *batch = &ask->batch;
     struct runner_call call = {.now_ms = ask->now_ms,
                                .thread = ask->thread,
                                .partition = ask->lane,
@@ -231,41 +223,30 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
                                .message = batch->why.text};
     struct why absence;
     struct plugin *state = runner_enter(runner, &call, &absence);
+    enum plugin_turn turn = state == NULL
+                                ? PLUGIN_TURN_STUCK
+                                : plugin_partition_turn(state, batch, &absence);
+    int32_t unasked = 0;
 
-    if (state != NULL) {
-        plugin_partition(state, batch);
-    } else {
-        partitioner_fail(runner_attachment(runner), batch, absence.text);
+    if (turn == PLUGIN_TURN_STUCK) {
+        unasked = -batch->failures;
+        plugin_partition_fail_rest(batch, str_of(absence.text));
+        unasked += batch->failures;
     }
-    call.failures = batch->failures;
-    call.reasons = partitioner_group_failures(batch);
-    call.timed_out = batch->overruns.count > 0;
-    call.ran_away = batch->overruns.runaways > 0;
-    runner_leave(runner, &call);
-    runner_add(runner, RUNNER_ZERO_INDEX, batch->zero_indexes);
-    return state != NULL && !call.timed_out;
-}
-
-/* Whether failures refuse the batch. An error of the script repeats for its
- * key, so the fallback always gives that key the same partition. Other failures
- * pass, and would leave the key in two partitions, where compaction cannot
- * remove its old value. */
-static bool partitioner_refuses(const struct attachment *partitioner,
-                                struct partitioner_ask *ask, bool has_answered)
-{
-    if (partitioner->mode != ATTACHMENT_LIVE ||
-        partitioner->on_error == ATTACHMENT_DEAD_LETTER) {
-        return false;
+    if (turn == PLUGIN_TURN_MORE &&
+        !partitioner_refuses(partitioner, ask, false)) {
+        if (ask->is_late) {
+            partitioner_leave(runner, &call, batch);
+            (void)why_set(&ask->reason, ERR_LIMIT,
+                          "it was too slow for the request's timeout");
+            return PARTITIONER_WAITS;
+        }
+        call.is_partial = true;
+        runner_leave(runner, &call);
+        return PARTITIONER_GOES_ON;
     }
-    if (partitioner->on_error == ATTACHMENT_REJECT) {
-        return true;
-    }
-    if (!ask->is_compacted || has_answered) {
-        return false;
-    }
-    (void)why_wrap(&ask->reason, ERR_INVALID,
-                   "a compacted topic cannot store the key elsewhere");
-    return true;
+    partitioner_leave(runner, &call, batch);
+    return partitioner_judge(runner, ask, unasked, &absence);
 }
 
 /* Counts keyed records that Java's clients would have sent elsewhere. */
@@ -300,11 +281,25 @@ partitioner_guard(struct runner *runner, const struct partitioner_ask *ask)
     return PARTITIONER_STAYS;
 }
 
-enum partitioner_verdict partitioner_decide(struct runner *runner,
-                                            struct partitioner_ask *ask)
+/* An available partition for the records without a key. The batch's checksum
+ * chooses it, so that a retry goes to the same one. */
+static int32_t partitioner_pick(const struct partitioner_ask *ask)
 {
-    const struct attachment *partitioner = runner_attachment(runner);
-    struct plugin_batch batch = {
+    int32_t index = (int32_t)(ask->header->crc % (uint32_t)ask->partitions);
+
+    while (ask->available != NULL && !ask->available[index]) {
+        index = (index + 1) % ask->partitions;
+    }
+    return index;
+}
+
+static void partitioner_begin(const struct attachment *partitioner,
+                              struct partitioner_ask *ask)
+{
+    const struct narrow_client client = {
+        ask->context->client_id, ask->context->principal, ask->software};
+
+    ask->batch = (struct plugin_batch){
         .header = ask->header,
         .payload = ask->payload,
         .plain_values = ask->plain_values,
@@ -316,23 +311,43 @@ enum partitioner_verdict partitioner_decide(struct runner *runner,
         .skips_unkeyed = partitioner->apply_to == ATTACHMENT_KEYED,
         .store.arena = ask->arena,
         .homes = ask->homes};
-    bool has_answered;
+    if (ask->choice.partitions == 0 &&
+        ask->lane < narrow_listed(partitioner->narrow, &client)) {
+        ask->choice = (struct narrow_choice){
+            .partitions = ask->partitions,
+            .unkeyed = partitioner_pick(ask),
+            .is_crc32 =
+                narrow_is_crc32(partitioner->narrow, ask->is_librdkafka)};
+    }
+    ask->batch.choice = ask->choice.partitions > 0 ? &ask->choice : NULL;
+}
 
-    runner_add(runner, RUNNER_BATCHES, 1);
-    runner_add(runner, RUNNER_RECORDS, ask->header->record_count);
+enum partitioner_verdict partitioner_decide(struct runner *runner,
+                                            struct partitioner_ask *ask)
+{
+    const struct attachment *partitioner = runner_attachment(runner);
+    int32_t count = ask->header->record_count;
+    enum partitioner_verdict verdict;
+
+    if (runner_skips(runner, ask->now_ms, count)) {
+        return PARTITIONER_SKIPS;
+    }
+    if (ask->batch.header == NULL) {
+        partitioner_begin(partitioner, ask);
+    }
     if (runner_keeps(runner, ask->context->client_id)) {
-        return PARTITIONER_STAYS;
+        for (int32_t i = 0; i < count; i++) {
+            ask->homes[i] = PLUGIN_KEEP;
+        }
+        verdict = partitioner_settle(runner, ask, &ask->batch);
+    } else if (partitioner->mode == ATTACHMENT_GUARD) {
+        verdict = partitioner_guard(runner, ask);
+    } else {
+        verdict = partitioner_run(runner, ask);
     }
-    if (partitioner->mode == ATTACHMENT_GUARD) {
-        return partitioner_guard(runner, ask);
+    if (verdict != PARTITIONER_GOES_ON) {
+        runner_add(runner, RUNNER_BATCHES, 1);
+        runner_add(runner, RUNNER_RECORDS, count);
     }
-    has_answered = partitioner_run(runner, ask, &batch);
-    ask->reasons = batch.reasons;
-    ask->failed_record = batch.failed_record;
-    ask->reason = batch.why;
-    if (batch.failures > 0 &&
-        partitioner_refuses(partitioner, ask, has_answered)) {
-        return PARTITIONER_FAILS;
-    }
-    return partitioner_settle(runner, ask, &batch);
+    return verdict;
 }

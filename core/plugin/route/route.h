@@ -58,7 +58,8 @@ struct route_append {
     /* For gate_admit(); borrowed. NULL: the batch is not transactional. */
     struct gate_request *gate_request;
     struct plugin_context context;
-    struct str software;    /* the client's library; may be null */
+    struct str software; /* the client's library; may be null */
+    bool is_librdkafka;
     uint64_t sender;        /* stands for the client's connection */
     struct budget *budget;  /* pays for parts; NULL: none */
     int64_t append_time_ms; /* -1: the client's times hold */

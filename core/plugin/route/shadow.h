@@ -9,9 +9,17 @@
 
 #include "plugin/route/partitioner.h"
 
-/* On a plugin thread. live, verdict: the question to the live partitioner, and
- * its answer; PARTITIONER_STAYS if the topic has none. */
-void shadow_compare(struct runner *shadow, const struct partitioner_ask *live,
+/* The shadow's work on one batch. Zero is the start. */
+struct shadow {
+    struct partitioner_ask ask;
+    struct arena arena; /* not from the budget that admits clients */
+};
+
+/* One turn, on a plugin thread; returns false if it needs another. live: the
+ * batch after its own partitioner, which gave `verdict`. The caller resets the
+ * arena at the end. */
+bool shadow_compare(struct shadow *shadow, struct runner *runner,
+                    const struct partitioner_ask *live,
                     enum partitioner_verdict verdict);
 
 #endif

@@ -7,8 +7,7 @@
 #include "plugin/route/sift.h"
 
 #include "base/jsonwrite.h"
-#include "plugin/route/partitioner.h"
-#include "plugin/route/shadow.h"
+#include "base/mem.h"
 
 enum { SIFT_HOOKS = ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
 
@@ -168,52 +167,83 @@ static void sift_select(struct sift *sift)
 }
 
 /* The partitioner sees only the records that serializers have left. */
-static enum err sift_partition(struct sift *sift)
+static void sift_prepare_partitioners(struct sift *sift)
 {
     struct job *job = sift->job;
-    struct partitioner_ask ask;
-    enum partitioner_verdict verdict = PARTITIONER_STAYS;
 
     if (!sift_all_stay(sift)) {
         sift_select(sift);
     }
     if (sift->records.payload_header.record_count == 0) {
-        return ERR_NONE;
+        return;
     }
-    ask = (struct partitioner_ask){
+    sift->verdict = topic_has_partitioner(job->topic) ? PARTITIONER_GOES_ON
+                                                      : PARTITIONER_STAYS;
+    sift->ask = (struct partitioner_ask){
         .header = &sift->records.payload_header,
         .payload = sift->records.payload,
         .plain_values = sift->plain_values,
         .context = &sift->asker->context,
         .software = sift->asker->software,
+        .is_librdkafka = sift->asker->is_librdkafka,
         .sender = sift->asker->sender,
         .lane = sift->asker->partition,
         .partitions = sift->plan.partitions,
         .available = sift_find_available(sift),
         .now_ms = job->now_ms,
-        .thread = env_compute_thread(),
         .is_compacted = sift->asker->rules.needs_keys,
         .arena = &sift->arena,
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),
     };
-    if (topic_has_partitioner(job->topic) &&
-        !runner_skips(job->plugins->partitioner, ask.now_ms,
-                      ask.header->record_count)) {
-        verdict = partitioner_decide(job->plugins->partitioner, &ask);
+}
+
+/* One turn of the partitioner, and then of its shadow. Returns false if one of
+ * them needs another. The retry of an idempotent producer waits for the first
+ * try, but any other retry is a new batch: so a late batch of those ends. */
+static bool sift_take_turn(struct sift *sift)
+{
+    struct job *job = sift->job;
+
+    sift->ask.thread = env_compute_thread();
+    sift->ask.is_late = job->is_late && job->request.producer_id < 0;
+    if (sift->verdict == PARTITIONER_GOES_ON) {
+        sift->verdict =
+            partitioner_decide(job->plugins->partitioner, &sift->ask);
     }
-    if (topic_has_shadow(job->topic)) {
-        shadow_compare(job->plugins->shadow, &ask, verdict);
+    if (sift->verdict == PARTITIONER_GOES_ON) {
+        return false;
     }
-    if (verdict == PARTITIONER_FAILS) {
+    return sift->verdict == PARTITIONER_WAITS ||
+           !topic_has_shadow(job->topic) ||
+           shadow_compare(&sift->shadow, job->plugins->shadow, &sift->ask,
+                          sift->verdict);
+}
+
+/* Errors: for the client. Every client retries NOT_LEADER_OR_FOLLOWER. */
+static enum err sift_take_verdict(struct sift *sift)
+{
+    const struct partitioner_ask *ask = &sift->ask;
+    struct job *job = sift->job;
+
+    if (sift->verdict == PARTITIONER_FAILS) {
         return why_set(&job->refusal.why, ERR_POLICY_VIOLATION,
                        "partitioner %s failed for record %d: %s",
                        job->topic->partitioner->plugin.ptr,
-                       (int)cut_index(&sift->records, ask.failed_record),
-                       ask.reason.text);
+                       (int)cut_index(&sift->records, ask->failed_record),
+                       ask->reason.text);
     }
-    return verdict == PARTITIONER_STAYS ? ERR_NONE
-                                        : sift_take_homes(sift, &ask);
+    if (sift->verdict == PARTITIONER_WAITS &&
+        job->topic->partitioner->mode == ATTACHMENT_LIVE) {
+        return why_set(&job->refusal.why, ERR_NOT_LEADER_OR_FOLLOWER,
+                       "partitioner %s cannot place the records now, so none "
+                       "was stored: %s",
+                       job->topic->partitioner->plugin.ptr, ask->reason.text);
+    }
+    return sift->verdict == PARTITIONER_MOVES ||
+                   sift->verdict == PARTITIONER_REJECTS
+               ? sift_take_homes(sift, ask)
+               : ERR_NONE;
 }
 
 /* --- cutting --- */
@@ -392,32 +422,63 @@ struct str sift_get_report(const struct job *job, bool is_split)
     return job->refusal.report;
 }
 
-void sift_decide(struct job *job)
+/* The steps before the partitioners. */
+static enum err sift_begin(struct sift *sift)
 {
-    struct sift sift;
     enum err err;
 
-    sift_init(&sift, job);
-    sift.plan.homes =
-        arena_array(&sift.arena, (size_t)sift.plan.count, sizeof(int32_t));
-    for (int32_t i = 0; i < sift.plan.count; i++) {
-        sift.plan.homes[i] = sift.asker->partition;
+    sift->plan.homes =
+        arena_array(&sift->arena, (size_t)sift->plan.count, sizeof(int32_t));
+    for (int32_t i = 0; i < sift->plan.count; i++) {
+        sift->plan.homes[i] = sift->asker->partition;
     }
-    err = sift_run_serializers(&sift, SIFT_HOOKS);
-    err = err ? err : sift_check(&sift);
-    if (!err && sift_has_partitioners(job)) {
-        err = sift_partition(&sift);
+    err = sift_run_serializers(sift, SIFT_HOOKS);
+    err = err ? err : sift_check(sift);
+    if (!err && sift_has_partitioners(sift->job)) {
+        sift_prepare_partitioners(sift);
     }
+    return err;
+}
+
+/* The steps after them. */
+static void sift_finish(struct sift *sift, enum err err)
+{
+    struct job *job = sift->job;
+
+    err = err ? err : sift_take_verdict(sift);
     if (!err) {
-        err = sift_all_stay(&sift) ? sift_keep_whole(&sift) : sift_split(&sift);
+        err = sift_all_stay(sift) ? sift_keep_whole(sift) : sift_split(sift);
     }
     if (err) {
         job->decision.verdict = LANE_REJECTED;
         job->decision.err = err;
     } else {
-        sift_report(&sift);
+        sift_report(sift);
     }
-    arena_reset(&sift.arena);
+}
+
+bool sift_decide(struct job *job)
+{
+    enum err err = ERR_NONE;
+
+    if (!job->is_released) {
+        if (job->sift == NULL) {
+            job->sift = mem_alloc(sizeof(*job->sift));
+            sift_init(job->sift, job);
+            err = sift_begin(job->sift);
+        }
+        if (job->sift->ask.header != NULL && !sift_take_turn(job->sift)) {
+            return false;
+        }
+        sift_finish(job->sift, err);
+    }
+    if (job->sift != NULL) {
+        arena_reset(&job->sift->shadow.arena);
+        arena_reset(&job->sift->arena);
+        mem_free(job->sift);
+        job->sift = NULL;
+    }
+    return true;
 }
 
 /* --- a retry --- */

@@ -10,11 +10,14 @@
 #include "plugin/host/chain.h"
 #include "plugin/route/job.h"
 #include "plugin/route/memo_core.h"
+#include "plugin/route/shadow.h"
 
 /* Whether sift_decide() could do anything but leave the batch as it is. */
 bool sift_is_needed(const struct job *job);
-/* Asks the plugins about a new batch, and cuts it if records leave the lane. */
-void sift_decide(struct job *job);
+/* Asks the plugins about a new batch, and cuts it if records leave the lane.
+ * Returns false if a partitioner needs another turn: then it must be called
+ * again, even if the job is released. */
+bool sift_decide(struct job *job);
 /* Cuts a retried batch into the parts of its receipt (job_take_receipt()). */
 void sift_repeat(struct job *job);
 /* The refusal.report for the answer to an accepted batch. On the lane's loop.
@@ -31,8 +34,11 @@ struct sift {
     struct str *plain_values;  /* before encode(); NULL: there is no codec */
     struct cut_plan plan;
     struct memo memo;
-    bool is_retry;  /* the plan is fixed */
-    bool timed_out; /* a serializer did */
+    bool is_retry;              /* the plan is fixed */
+    bool timed_out;             /* a serializer did */
+    struct partitioner_ask ask; /* its header is NULL if nobody is asked */
+    enum partitioner_verdict verdict;
+    struct shadow shadow;
 };
 
 /* Whether the topic has a partitioner, a shadow, or both. */

@@ -357,15 +357,16 @@ static void plugins_settle(struct admin_call *call)
     controller_catch_up(&settle->barrier);
 }
 
-/* Writes "advice" and "remedy", which are null unless batches split badly, and
- * the facts that decide whether producers should name one partition. */
+/* Writes "advice" and "remedy", which are null unless batches split badly or
+ * lose their order, and two facts about the clients' choice of partitions. */
 static void plugins_advise(struct admin_call *call, struct json *row,
                            struct runner *runner)
 {
-    struct splits splits =
-        runner == NULL ? (struct splits){0} : runner_splits(runner);
-    struct splits_advice advice = splits_advise(
-        &splits, env_now_ms(loop_env(loop_current())), &call->arena);
+    struct advice advice =
+        runner == NULL
+            ? (struct advice){0}
+            : runner_advise(runner, env_now_ms(loop_env(loop_current())),
+                            &call->arena);
     bool uses_choice = runner != NULL &&
                        runner_attachment(runner)->mode == ATTACHMENT_LIVE &&
                        runner_uses_client_choice(runner);

@@ -474,6 +474,7 @@ static void broker_open_workers(struct server *server)
         .controller = server->controller,
         .errors = server->plugin_errors,
         .plugin_memory_bytes = settings->limits.plugin_memory_bytes,
+        .plugin_time_factor = settings->limits.plugin_time_factor,
         .room_bytes = limit == UINT64_MAX ? -1 : (int64_t)room,
         .session_ms = MIN(session_ms, settings->coordinator.session_ms_max),
         .transaction_ms = MIN(settings->coordinator.transaction_timeout_ms_max,
@@ -526,6 +527,7 @@ static void broker_metadata_ready(void *arg,
         .controller = server->controller,
         .errors = server->plugin_errors,
         .memory_bytes = settings->limits.plugin_memory_bytes,
+        .time_factor = settings->limits.plugin_time_factor,
         .published = broker_plugins_published,
         .arg = server});
     server->route =

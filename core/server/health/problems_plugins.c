@@ -1,11 +1,12 @@
 /* problems_plugins.c - attached plugins that do not run on this broker, or
- * that withhold values; views that have stopped at a record. */
+ * that withhold values or misplace records; views that have stopped at a
+ * record. */
 #include "server/health/problems.h"
 
 #include "plugin/attach/plugin_manager.h"
 #include "plugin/view/view_read.h"
 
-enum { PROBLEMS_WITHHELD_MS = 3600 * 1000, PROBLEMS_STOPPED_MS = 60 * 1000 };
+enum { PROBLEMS_HOUR_MS = 3600 * 1000, PROBLEMS_STOPPED_MS = 60 * 1000 };
 
 /* The text has no reason, because a reason may quote the value. */
 static void problems_check_withheld(struct problems *problems,
@@ -17,7 +18,7 @@ static void problems_check_withheld(struct problems *problems,
     const struct attachment *a = runner_attachment(runner);
     struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "withheld"};
 
-    if (last_ms == 0 || now_ms - last_ms > PROBLEMS_WITHHELD_MS ||
+    if (last_ms == 0 || now_ms - last_ms > PROBLEMS_HOUR_MS ||
         a->mode == ATTACHMENT_SHADOW) {
         return;
     }
@@ -34,6 +35,42 @@ static void problems_check_withheld(struct problems *problems,
     problems_add(problems, &problem);
 }
 
+static void problems_check_misplaced(struct problems *problems,
+                                     struct runner *runner)
+{
+    struct controller *controller = problems->options->controller;
+    int64_t now_ms = env_now_ms(loop_env(controller_loop(controller)));
+    struct runner_misplaced misplaced = runner_misplaced(runner);
+    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "misplaced"};
+
+    if (misplaced.count == 0 || now_ms - misplaced.last_ms > PROBLEMS_HOUR_MS) {
+        return;
+    }
+    problem.text = arena_printf(
+        problems->arena,
+        "topic \"%s\": the partitioner %s has failed for %lld record%s on "
+        "broker %d, most recently in the last hour; on_error leaves such "
+        "records in the partition that their client chose",
+        runner_subject(runner).ptr, runner_attachment(runner)->plugin.ptr,
+        (long long)misplaced.count, misplaced.count == 1 ? "" : "s",
+        controller_node_id(controller));
+    problem.remedy = STR_LIT(
+        "`tidemark plugin errors` shows why; correct the plugin, or let "
+        "it return nil for such records, or give it on_error = "
+        "\"dead_letter\"; then run `tidemark apply`");
+    problems_add(problems, &problem);
+}
+
+/* What an absent plugin means for clients, if they get no error that says so.
+ */
+static const char *problems_absence_effect(const struct attachment *a)
+{
+    return a->stage == ATTACHMENT_PARTITIONER && a->mode == ATTACHMENT_LIVE &&
+                   a->on_error == ATTACHMENT_KEEP
+               ? "; its producers wait meanwhile"
+               : "";
+}
+
 /* plugin_manager_each()'s each */
 static void problems_check_plugin(void *arg, struct runner *runner)
 {
@@ -44,6 +81,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
 
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
         problems_check_withheld(problems, runner);
+        problems_check_misplaced(problems, runner);
         return;
     }
     name = arena_printf(problems->arena, "%s \"%s\": the %s %s",
@@ -52,17 +90,18 @@ static void problems_check_plugin(void *arg, struct runner *runner)
                         attachment_stage_name(a->stage), a->plugin.ptr);
     if (runner_program(runner) == NULL) {
         problem.text = arena_printf(
-            problems->arena, "%s is not loaded on broker %d: %s", name.ptr,
+            problems->arena, "%s is not loaded on broker %d: %s%s", name.ptr,
             controller_node_id(problems->options->controller),
-            runner_problem(runner));
+            runner_problem(runner), problems_absence_effect(a));
         problem.remedy = STR_LIT("remove the cause, then run `tidemark apply` "
                                  "or send that broker SIGHUP");
     } else {
         problem.text = arena_printf(
             problems->arena,
             "%s is disabled on broker %d, because it keeps running out of time "
-            "or memory",
-            name.ptr, controller_node_id(problems->options->controller));
+            "or memory%s",
+            name.ptr, controller_node_id(problems->options->controller),
+            problems_absence_effect(a));
         problem.remedy =
             STR_LIT("`tidemark plugin errors` shows where; correct the plugin "
                     "and run `tidemark apply`");

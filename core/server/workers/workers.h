@@ -31,7 +31,8 @@ struct workers_options {
     struct controller *controller;
     struct plugin_errors *errors;
     size_t plugin_memory_bytes; /* as for runner_specify() */
-    int64_t room_bytes;         /* see workers_room_bytes() */
+    int32_t plugin_time_factor;
+    int64_t room_bytes; /* see workers_room_bytes() */
     int64_t session_ms;
     int64_t transaction_ms;
     /* Serves the socket as admin.sock for the principal, or closes it. */

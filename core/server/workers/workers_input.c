@@ -44,7 +44,8 @@ static void workers_input_processor(struct workers_entry *entry,
              JSON_BYTES("options", attached->options),
              JSON_NUMBER("on_error", (int)attached->on_error),
              JSON_NUMBER("node_id", controller_node_id(options->controller)),
-             JSON_NUMBER("memory_bytes", options->plugin_memory_bytes));
+             JSON_NUMBER("memory_bytes", options->plugin_memory_bytes),
+             JSON_NUMBER("time_factor", options->plugin_time_factor));
     workers_input_variables(&processor, attached->options,
                             &entry->process.arena);
     files = jsonwrite_array(&processor, "files");

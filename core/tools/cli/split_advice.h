@@ -1,4 +1,4 @@
-/* split_advice.h - collects the advice on split batches from the rows of
+/* split_advice.h - collects the advice on partitioners from the rows of
  * plugin.stats. Brokers that give the same remedy for a topic share an entry.
  */
 #ifndef CLI_SPLIT_ADVICE_H
@@ -13,15 +13,11 @@ struct split_advice {
     struct str remedy;
     int64_t broker; /* the first one; negative on a single broker */
     int32_t others; /* further brokers */
-    bool is_spread; /* producers address several partitions */
 };
 
 /* Zero is valid. */
 struct split_advices {
     struct split_advice *first;
-    /* Topics for which the client's partition matters on some broker. */
-    struct str *bound_topics;
-    int32_t bound_count;
 };
 
 /* Adds the row's advice to the list, if it has any. */
@@ -30,9 +26,5 @@ void split_advice_add(struct split_advices *all, const struct jsontree *row,
 /* The problem, after its topic and its brokers. */
 struct str split_advice_text(const struct split_advice *advice,
                              struct arena *arena);
-/* After all rows. Begins with one fixed partition, if that is safe and new. */
-struct str split_advice_remedy(const struct split_advices *all,
-                               const struct split_advice *advice,
-                               struct arena *arena);
 
 #endif

@@ -280,8 +280,7 @@ void doctor_check_partitioners(struct doctor *doctor, const char *folder)
     for (struct split_advice *at = found.advice.first; at != NULL;
          at = at->next) {
         doctor_tell(doctor, "partitioners", DOCTOR_ADVICE,
-                    split_advice_text(at, &doctor->arena),
-                    split_advice_remedy(&found.advice, at, &doctor->arena));
+                    split_advice_text(at, &doctor->arena), at->remedy);
     }
     if (err) {
         doctor_tell(doctor, "partitioners", DOCTOR_SKIPPED,

@@ -56,6 +56,7 @@ static enum err worker_script_load(struct worker *worker,
     worker_set_variables(jsontree_member(given, "variables"), arena);
     runner_specify(ATTACHMENT_PROCESSOR,
                    (size_t)jsontree_number(given, "memory_bytes"), &spec);
+    spec.time_factor = (int32_t)jsontree_number(given, "time_factor");
     tm_log_divert(worker_report_log, NULL);
     return plugin_program_new(&spec, &worker->program, &worker->why);
 }

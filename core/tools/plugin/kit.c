@@ -87,6 +87,9 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .logs_all = kit->logs_all,
                                .complaints = &kit->complaints};
 
+    if (kit->settings != NULL) {
+        spec.time_factor = kit->settings->limits.plugin_time_factor;
+    }
     if (kit->declared != NULL) {
         enum attachment_stage stage = kit->declared->spec.stage;
 

@@ -215,11 +215,9 @@ static void state_print_advice(struct state_job *job)
 {
     for (struct split_advice *at = job->advice.first; at != NULL;
          at = at->next) {
-        print_text(stdout,
-                   arena_printf(
-                       &job->arena, "\n%s\n  -> %s\n",
-                       split_advice_text(at, &job->arena).ptr,
-                       split_advice_remedy(&job->advice, at, &job->arena).ptr));
+        print_text(stdout, arena_printf(&job->arena, "\n%s\n  -> %s\n",
+                                        split_advice_text(at, &job->arena).ptr,
+                                        at->remedy.ptr));
     }
 }
 
