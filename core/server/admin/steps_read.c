@@ -158,8 +158,7 @@ static void read_plugin(struct members *members, const struct step *step,
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL; at++) {
         if (attachment_setting_is_sent(at, spec->stage) &&
-            (!at->is_optional ||
-             jsontree_member(members->object, at->name) != NULL)) {
+            (!at->is_optional || members_find(members, at->name) != NULL)) {
             attachment_spec_set(spec, at,
                                 at->may_be_null
                                     ? members_text_or_null(members, at->name)
