@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "config/apply/step_of_item.h"
+#include "config/apply/steps_narrow.h"
 #include "config/apply/steps_preflight.h"
 #include "config/settings/settings_create.h"
 #include "config/plan/policy_order_core.h"
@@ -544,12 +545,19 @@ static void reconcile_run(struct steps_run *run)
     reconcile_subjects(reconcile, reconcile_run_steps);
 }
 
-/* A start or a client does not wait for other brokers. It must attach a topic's
- * first serializers even if one of those cannot load them. */
+static void reconcile_run_checked(void *run)
+{
+    reconcile_run(run);
+}
+
+/* A start or a client does not wait for other brokers to load plugins. It must
+ * attach a topic's first serializers even if one of those cannot load them. */
 static void reconcile_preflight(struct reconcile *reconcile)
 {
     if (reconcile->options.occasion == RECONCILE_RELOAD) {
         steps_preflight(&reconcile->run, reconcile_run);
+    } else if (reconcile->options.occasion == RECONCILE_CLUSTER_START) {
+        steps_narrow(&reconcile->run, reconcile_run_checked, &reconcile->run);
     } else {
         reconcile_run(&reconcile->run);
     }
@@ -632,6 +640,7 @@ void reconcile_start(const struct reconcile_options *options)
     reconcile->run = (struct steps_run){
         .options = {.controller = options->controller,
                     .plugins = options->plugins,
+                    .net = options->net,
                     .topic_defaults =
                         settings_create_defaults(options->settings)},
         .arena = &reconcile->round,
@@ -672,6 +681,9 @@ void reconcile_start(const struct reconcile_options *options)
         reconcile_log_level(options->settings, "views",
                             STATE_SCHEMA_OF_FEATURES, level);
         reconcile->result.awaited_level = STATE_SCHEMA_OF_FEATURES;
+    }
+    if (options->occasion != RECONCILE_AUTO_CREATE) {
+        reconcile_log_narrow(options->settings, level);
     }
     reconcile_find_missing(reconcile, reconcile_round);
 }

@@ -173,6 +173,25 @@ void reconcile_log_level(const struct settings *settings, const char *subject,
     }
 }
 
+void reconcile_log_narrow(const struct settings *settings, int level)
+{
+    struct why why;
+
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        const struct settings_topic *topic = &settings->topics[i];
+
+        if (topic->partitioner != NULL &&
+            !str_is_null(topic->partitioner->spec.narrow) &&
+            feature_require(level, STATE_SCHEMA_OF_NARROW, &why,
+                            "narrow needs")) {
+            trace(TRACE_WARN,
+                  "topic \"%s\": %s; its partitioner runs without that setting "
+                  "until you run `tidemark apply` afterwards",
+                  topic->name, why.text);
+        }
+    }
+}
+
 void reconcile_log_remedy(const struct settings *settings, size_t lines)
 {
     const char *path = reconcile_log_path(settings);

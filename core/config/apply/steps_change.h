@@ -5,11 +5,13 @@
 
 #include "config/apply/step.h"
 
+struct net;
 struct plugin_manager;
 
 struct steps_options {
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct net *net; /* of clients; may be NULL */
     struct topic_create_defaults topic_defaults;
 };
 

@@ -7,6 +7,7 @@
 #include "base/must.h"
 #include "config/plan/plan_steps.h"
 #include "config/apply/steps_ask.h"
+#include "config/apply/steps_narrow.h"
 
 #include <stdlib.h>
 
@@ -296,11 +297,16 @@ static void preflight_begin(struct preflight_job *job)
     plugin_preflight_start(&job->here, options->plugins);
 }
 
-static void preflight_end(struct preflight *preflight)
+static void preflight_end(void *arg)
 {
+    struct preflight *preflight = arg;
     struct steps_run *run = preflight->run;
     void (*done)(struct steps_run *) = preflight->done;
 
+    for (size_t i = 0; i < run->count; i++) {
+        preflight_topic(preflight, &run->steps[i])->has_failed |=
+            run->steps[i].kind == STEP_ATTACH && run->steps[i].err != ERR_NONE;
+    }
     for (size_t i = 0; i < run->count; i++) {
         struct step *step = &run->steps[i];
         const struct preflight_topic *topic = preflight_topic(preflight, step);
@@ -338,7 +344,7 @@ static void preflight_next(struct preflight *preflight)
         }
     }
     if (preflight->running == 0) {
-        preflight_end(preflight);
+        steps_narrow(preflight->run, preflight_end, preflight);
     }
 }
 

@@ -5,6 +5,8 @@
  * plugin fails gets an error that names the broker, and does not run. Neither
  * is its topic created or grown, because it would then lack a working plugin.
  *
+ * Then steps_narrow() looks at the connected clients.
+ *
  * Brokers that are down, or too old for the request, are skipped:
  * steps_confirm.h looks at them afterwards. Control loop. */
 #ifndef PLAN_STEPS_PREFLIGHT_H

@@ -96,6 +96,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
             plan_item_has_lineup(&items[i])) {
             look_try_plugin(look, &items[i], arena);
         }
+        plan_narrow_check(look, &items[i], arena);
         plan_slips_warn(look, &items[i], arena);
     }
     plan_memory_warn(look, items, count, arena);

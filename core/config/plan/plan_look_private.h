@@ -212,6 +212,9 @@ bool plan_slips_uses(const struct settings_plugin *plugin,
                      const char *function);
 /* Whether the plugin looks up the schemas of records, and rejects records. */
 bool plan_slips_checks_schemas(const struct settings_plugin *plugin);
+/* Makes the item an error if `narrow` cannot change now. */
+void plan_narrow_check(const struct plan_look *look, struct plan_item *item,
+                       struct arena *arena);
 void plan_slips_warn(const struct plan_look *look, struct plan_item *item,
                      struct arena *arena);
 

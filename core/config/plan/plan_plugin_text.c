@@ -132,6 +132,11 @@ static void plan_new_options_text(struct arena *arena,
     }
 }
 
+static struct str plan_setting_text(struct arena *arena, struct str value)
+{
+    return str_is_null(value) ? STR_LIT("not set") : value_escape(arena, value);
+}
+
 /* The host's settings that change. */
 static void plan_words_text(struct arena *arena,
                             const struct settings_plugin *wanted,
@@ -145,8 +150,8 @@ static void plan_words_text(struct arena *arena,
         struct str to = attachment_spec_get(&wanted->spec, at);
 
         if (!str_eq(from, to)) {
-            plan_append(arena, text, at->name, value_escape(arena, from),
-                        value_escape(arena, to));
+            plan_append(arena, text, at->name, plan_setting_text(arena, from),
+                        plan_setting_text(arena, to));
         }
     }
 }
@@ -193,6 +198,10 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
                wanted->spec.stage != ATTACHMENT_SHADOW_PARTITIONER) {
         text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
                             wanted->spec.words.mode.ptr);
+    }
+    if (source == NULL && !str_is_null(wanted->spec.narrow)) {
+        text = arena_printf(arena, "%.*s, narrow %s", STR_ARG(text),
+                            value_escape(arena, wanted->spec.narrow).ptr);
     }
     if (source == NULL || !str_eq(source->name, wanted->spec.plugin)) {
         plan_new_options_text(arena, wanted, &text);

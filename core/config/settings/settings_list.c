@@ -427,6 +427,48 @@ static void list_add_keep(struct list *list)
     row->example = "keep = { client_ids = { \"mirror*\" } }";
 }
 
+/* Who sees fewer partitions: a table, checked in settings_narrow.c. */
+static void list_add_narrow(struct list *list)
+{
+    static const struct list_row rows[] = {
+        {.name = "narrow.client_ids",
+         .values = "list of texts",
+         .about = "Producers that see only the first partition, so that their "
+                  "records keep their order and their batches are large; a * "
+                  "at the end stands for any text. These clients cannot "
+                  "consume the topic.",
+         .sample = "{ \"checkout*\" }",
+         .example = "narrow = { client_ids = { \"checkout*\" } }"},
+        {.name = "narrow.principals",
+         .values = "list of texts",
+         .about = "The same for all clients of these users.",
+         .sample = "{ \"User:checkout\" }",
+         .example = "narrow = { principals = { \"User:checkout\" } }"},
+        {.name = "narrow.partitions",
+         .initial = "1",
+         .values = "1 to the topic's partitions",
+         .about = "How many partitions they see. More spread the work, but "
+                  "keep only the order of each key.",
+         .example = "narrow = { client_ids = { \"checkout*\" }, partitions = "
+                    "3 }"},
+        {.name = "narrow.hash",
+         .values = "\"murmur2\", \"crc32\"",
+         .about = "Places the keys of their records that the plugin does not "
+                  "place. By default, it is \"crc32\" for librdkafka's clients "
+                  "and \"murmur2\" for others.",
+         .example = "narrow = { client_ids = { \"checkout*\" }, hash = "
+                    "\"murmur2\" }"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct list_row *row = list_add(list);
+
+        *row = rows[i];
+        row->initial = row->initial == NULL ? "" : row->initial;
+        row->kafka = "";
+    }
+}
+
 static void list_fields(struct list *list, const struct setting *fields,
                         size_t count, const char *title, const char *intro)
 {
@@ -518,6 +560,7 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         list_add_setting(list, &settings_of_partitioner[i], "");
     }
     list_add_keep(list);
+    list_add_narrow(list);
     list_end(list, "Partitioners",
              "In the table of a `partitioner`, beside the options of the "
              "plugin:\n`topics = { orders = { partitioner = { \"by-region\", "

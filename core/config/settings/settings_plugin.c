@@ -15,8 +15,6 @@
 #include "cluster/controller/plugin_attach_core.h"
 #include "config/settings/settings_sent.h"
 
-enum { PLUGIN_PATTERNS_MAX = 100 }; /* in one list of clients */
-
 /* The host's settings, by stage. */
 static const struct plugin_stage {
     const struct setting *fields;
@@ -94,9 +92,9 @@ static void partitioner_take_keep(struct plugin_taken *p,
             }
         }
     }
-    is_right =
-        is_right && (ids == NULL || (ids->kind == VALUE_LIST &&
-                                     ids->table.count <= PLUGIN_PATTERNS_MAX));
+    is_right = is_right &&
+               (ids == NULL || (ids->kind == VALUE_LIST &&
+                                ids->table.count <= SETTINGS_PATTERNS_MAX));
     for (size_t i = 0; is_right && ids != NULL && i < ids->table.count; i++) {
         is_right = ids->table.items[i].kind == VALUE_TEXT;
     }
@@ -109,7 +107,7 @@ static void partitioner_take_keep(struct plugin_taken *p,
         complaint_add(&p->work->complaints, keep->value->place, keep->path,
                       "expected a table such as { client_ids = { \"mirror*\" } "
                       "}, with at most %d texts",
-                      PLUGIN_PATTERNS_MAX);
+                      SETTINGS_PATTERNS_MAX);
         p->is_wrong = true;
     }
 }
@@ -210,7 +208,7 @@ static void plugin_take_table(struct plugin_taken *p, const struct value *table)
     plugin_store_words(p, slots);
 }
 
-static void plugin_take_options(struct plugin_taken *p)
+void settings_take_options(struct plugin_taken *p)
 {
     struct arena *arena = p->work->complaints.arena;
     const struct settings_received *received = p->work->input->received;
@@ -268,9 +266,9 @@ void settings_take_plugin(struct plugin_taken *p)
     p->options = (struct value){.kind = VALUE_MAP, .place = value->place};
     p->plugin = value_is_table(value) ? NULL : value;
     plugin_take_table(p, value_is_table(value) ? value : &nothing);
-    plugin_take_options(p);
     if (p->plugin == NULL ||
         (p->plugin->kind != VALUE_TEXT && p->plugin->kind != VALUE_INLINE)) {
+        settings_take_options(p);
         settings_refuse_plugin(
             p, arena_printf(p->work->complaints.arena,
                             "expected a plugin such as %s",

@@ -483,6 +483,10 @@ void settings_load_plugin(struct plugin_taken *p)
     struct why why = {""};
     enum err err = load_read(p, &why);
 
+    if (!err && attachment_is_partitioner(p->out->spec.stage)) {
+        settings_take_narrow(p);
+    }
+    settings_take_options(p);
     if (err) {
         complaint_add(load_complaints(p), p->given->value->place,
                       p->given->path, "%s%s", why.text,

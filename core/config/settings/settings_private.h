@@ -412,6 +412,14 @@ struct plugin_taken {
 /* settings_plugin.c: reads what was given, then finds and loads the plugin. */
 void settings_take_plugin(struct plugin_taken *p);
 void settings_refuse_plugin(struct plugin_taken *p, const char *text);
+/* Turns p->options into JSON. */
+void settings_take_options(struct plugin_taken *p);
+
+enum { SETTINGS_PATTERNS_MAX = 100 }; /* in one list of clients */
+
+/* settings_narrow.c: takes a partitioner's `narrow` out of p->options, unless
+ * the plugin has such an option. Its files must have been read. */
+void settings_take_narrow(struct plugin_taken *p);
 /* Whether it says false. */
 bool settings_is_off(const struct setting_given *given);
 /* Notes that the stored version must keep running. plugin: may lack a name. */

@@ -587,7 +587,8 @@ const struct setting settings_of_partitioner[PARTITIONER_FIELDS] = {
         WORD("on_error", struct plugin_words, on_error, "keep",
              settings_on_error_words, NULL, "reject",
              "What happens to a record for which the plugin fails. \"keep\": "
-             "it goes to the partition that its client chose; \"murmur2\": to "
+             "it goes to the partition that its client chose, but producers "
+             "wait while the plugin is not loaded; \"murmur2\": to "
              "the one that Kafka's Java client would choose; \"reject\": the "
              "client gets an error for its batch; \"dead_letter\": it goes to "
              "the topic NAME.dlq."),

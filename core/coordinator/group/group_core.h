@@ -94,6 +94,7 @@ struct group_member {
     bool is_new;              /* has not completed a join yet */
     bool synced;              /* since the last join completed */
     bool has_forbidden_topic; /* as in its last join; not stored */
+    bool is_narrow;           /* likewise */
     void *join;               /* parked; NULL: none */
     void *sync;               /* parked; NULL: none */
     struct group_timer timer;
@@ -240,6 +241,7 @@ struct group_join {
     bool id_required;         /* version 4 on */
     bool can_skip;            /* version 9 on */
     bool has_forbidden_topic; /* it subscribes without the right to describe */
+    bool is_narrow; /* it sees only the first partitions of some topic */
 };
 
 struct group_sync {

@@ -112,6 +112,7 @@ static void group_describe(struct group *group, struct group_member *member,
     group_text_set(&member->client_host, join->client_host);
     member->session_timeout_ms = join->session_timeout_ms;
     member->has_forbidden_topic = join->has_forbidden_topic;
+    member->is_narrow = join->is_narrow;
     group_member_set_rebalance_ms(
         group, member, MAX(join->rebalance_timeout_ms, GROUP_REBALANCE_MS_MIN));
     group_member_set_protocols(group, member, join->protocols,

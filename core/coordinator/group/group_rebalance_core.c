@@ -140,21 +140,30 @@ static void group_drop_missing(struct group *group)
     }
 }
 
-/* The leader stays, if it has joined; else the first that has. False: nobody
- * has. */
+/* The leader stays, if it has joined; else the first that has. A member that
+ * does not see all partitions leads only if no other can. False: nobody has
+ * joined. */
 static bool group_elect(struct group *group)
 {
-    if (group->leader != NULL && group->leader->join != NULL) {
-        return true;
-    }
+    struct group_member *best =
+        group->leader != NULL && group->leader->join != NULL ? group->leader
+                                                             : NULL;
+
     list_each(node, &group->members)
     {
-        if (group_member_of(node)->join != NULL) {
-            group->leader = group_member_of(node);
-            return true;
+        struct group_member *member = group_member_of(node);
+
+        if (best != NULL && !best->is_narrow) {
+            break;
+        }
+        if (member->join != NULL && (best == NULL || !member->is_narrow)) {
+            best = member;
         }
     }
-    return false;
+    if (best != NULL) {
+        group->leader = best;
+    }
+    return best != NULL;
 }
 
 /* A new generation begins: everybody learns of it, and has the longest

@@ -25,6 +25,58 @@ int32_t narrow_listed(struct str narrow, const struct narrow_client *client)
     return (int32_t)MIN(MAX(count, 1), INT32_MAX);
 }
 
+static bool narrow_change_affects(const struct narrow_change *change,
+                                  const struct narrow_client *client)
+{
+    int32_t listed = narrow_listed(change->before, client);
+
+    return listed != narrow_listed(change->after, client) ||
+           (listed > 0 &&
+            !str_eq(jsonscan_get(change->before, STR_LIT("hash")).text,
+                    jsonscan_get(change->after, STR_LIT("hash")).text));
+}
+
+void narrow_change_meet(struct narrow_change *change,
+                        const struct narrow_client *client)
+{
+    enum { NAMES_MAX = 5, ID_BYTES_MAX = 64 };
+    char name[ID_BYTES_MAX + 3] = "\"";
+    size_t bytes = 1;
+
+    if (change->has_more || !narrow_change_affects(change, client)) {
+        return;
+    }
+    for (size_t i = 0; i < MIN(client->id.len, (size_t)ID_BYTES_MAX); i++) {
+        char c = client->id.ptr[i];
+
+        name[bytes++] = (char)(c >= ' ' && c <= '~' ? c : '?');
+    }
+    name[bytes] = '"';
+    if (change->named_count > 0 && strstr(change->names.ptr, name) != NULL) {
+        return;
+    }
+    change->has_more = change->named_count == NAMES_MAX;
+    change->names = arena_printf(
+        change->arena, "%.*s%s%s", STR_ARG(change->names),
+        change->named_count == 0 ? "" : ", ", change->has_more ? "..." : name);
+    change->named_count++;
+}
+
+struct str narrow_change_refusal(const struct narrow_change *change)
+{
+    if (change->named_count == 0) {
+        return STR_NULL;
+    }
+    return arena_printf(
+        change->arena,
+        "narrow would change for the connected client%s %s, and a running "
+        "producer could then fail or reorder records: stop %s first, or list "
+        "a new client id in narrow and deploy %s with that",
+        change->named_count == 1 ? "" : "s", change->names.ptr,
+        change->named_count == 1 ? "it" : "them",
+        change->named_count == 1 ? "it" : "them");
+}
+
 bool narrow_is_crc32(struct str narrow, bool is_librdkafka)
 {
     struct str hash = jsonscan_get(narrow, STR_LIT("hash")).text;

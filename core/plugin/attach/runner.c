@@ -40,6 +40,8 @@ struct runner {
     struct splits splits;
     struct spread spread;
     struct runner_misplaced misplaced;
+    struct runner_reader reader;
+    int64_t reader_logged_ms;
     struct why last_failure;
     bool is_failing; /* for all records of its last call */
     struct trace_gate gate;
@@ -350,6 +352,36 @@ struct runner_misplaced runner_misplaced(struct runner *runner)
     misplaced = runner->misplaced;
     must(pthread_mutex_unlock(&runner->lock) == 0);
     return misplaced;
+}
+
+void runner_note_reader(struct runner *runner, struct str client_id,
+                        int64_t now_ms)
+{
+    enum { LOG_AGAIN_MS = 60000 }; /* clients retry without end */
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    str_copy(client_id, runner->reader.client_id,
+             sizeof(runner->reader.client_id));
+    runner->reader.last_ms = now_ms;
+    if (runner->reader_logged_ms == 0 ||
+        now_ms - runner->reader_logged_ms >= LOG_AGAIN_MS) {
+        runner->reader_logged_ms = now_ms;
+        trace(TRACE_WARN,
+              "%s: client \"%s\" cannot consume this topic, "
+              "because " RUNNER_READER_CAUSE ": " RUNNER_READER_REMEDY,
+              runner->subject.ptr, runner->reader.client_id);
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+struct runner_reader runner_reader(struct runner *runner)
+{
+    struct runner_reader reader;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    reader = runner->reader;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return reader;
 }
 
 void runner_leave(struct runner *runner, const struct runner_call *call)

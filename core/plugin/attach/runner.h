@@ -102,6 +102,24 @@ struct runner_misplaced {
 void runner_note_misplaced(struct runner *runner, int32_t count,
                            int64_t now_ms);
 struct runner_misplaced runner_misplaced(struct runner *runner);
+
+/* The last client that was refused as a consumer, because `narrow` names it. */
+struct runner_reader {
+    char client_id[SPLITS_TEXT_BYTES];
+    int64_t last_ms; /* monotonic; 0: there is none */
+};
+
+#define RUNNER_READER_CAUSE                                                    \
+    "the partitioner's setting narrow names it, and so hides partitions from " \
+    "it"
+#define RUNNER_READER_REMEDY                                                   \
+    "give the consumer a client id and a user that narrow does not name"
+
+/* Any thread. Also logs it. */
+void runner_note_reader(struct runner *runner, struct str client_id,
+                        int64_t now_ms);
+struct runner_reader runner_reader(struct runner *runner);
+
 /* A plugin thread. Whether the plugin is a shadow that must skip this batch,
  * because it has used up its share of time (see breaker_core.h), or the shadows
  * of this thread together have used two shares. Counts the skipped records. */

@@ -200,7 +200,8 @@ void options_declare(lua_State *lua, struct options *o, int index,
 /* What to write instead of an option that nobody declared. */
 static struct str options_remedy(const struct options *o, struct str name)
 {
-    static const char *const host[] = {"apply_to", "keep", "mode", "on_error"};
+    static const char *const host[] = {"apply_to", "keep", "mode", "narrow",
+                                       "on_error"};
     const char **names =
         (const char **)arena_array(o->arena, o->count, sizeof(names[0]));
     struct str all = STR_LIT("");

@@ -154,6 +154,7 @@ static void steps_start(struct admin_call *call)
     *run = (struct steps_run){
         .options = {.controller = options->controller,
                     .plugins = options->plugins,
+                    .net = options->net,
                     .topic_defaults = options->topic_defaults},
         .arena = &call->arena,
         .progress = steps_tell,

@@ -9,6 +9,7 @@
 #include "server/api/ask.h"
 #include "server/api/authorize.h"
 #include "server/api/dispatch.h"
+#include "server/api/narrow.h"
 #include "server/api/session.h"
 #include "base/fingerprint.h"
 #include "coordinator/consumer/consumer_heartbeat_core.h"
@@ -123,7 +124,10 @@ static enum err consumer_group_heartbeat_check(
     enum err err = authorize(r, ACL_GROUP, body->group_id, &denial);
 
     for (int32_t i = 0; !err && i < body->subscribed_topic_names_count; i++) {
-        err = authorize(r, ACL_TOPIC, body->subscribed_topic_names[i], &denial);
+        struct str topic = body->subscribed_topic_names[i];
+
+        err = authorize(r, ACL_TOPIC, topic, &denial);
+        err = err ? err : narrow_check_name(r, topic, &denial);
     }
     if (err) {
         return why_set(why, err, "%.*s", STR_ARG(denial));
@@ -132,6 +136,10 @@ static enum err consumer_group_heartbeat_check(
     if (!err && body->subscribed_topic_regex.len > 0) {
         err =
             regex_compile(body->subscribed_topic_regex, r->arena, &regex, why);
+        if (!err && narrow_check_regex(r, regex, &denial)) {
+            return why_set(why, ERR_TOPIC_AUTHORIZATION_FAILED, "%.*s",
+                           STR_ARG(denial));
+        }
     }
     return err;
 }

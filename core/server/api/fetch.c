@@ -28,6 +28,7 @@
 #include "server/api/configs.h"
 #include "server/api/dispatch.h"
 #include "server/api/fetch_private.h"
+#include "server/api/narrow.h"
 #include "server/api/handover.h"
 #include "server/api/hints.h"
 #include "server/api/session.h"
@@ -344,6 +345,9 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
                     : lookup_partition(f->r, &named, wish->partition, &found);
     if (f->near != NULL && item->err == ERR_NOT_LEADER_OR_FOLLOWER) {
         fetch_nearest_follow(item, &found);
+    }
+    if (item->err == ERR_NONE && found.view == NULL) {
+        item->err = narrow_check_reader(f->r, found.topic, NULL);
     }
     if (item->err != ERR_NONE) {
         return 0;

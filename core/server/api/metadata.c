@@ -10,6 +10,7 @@
 #include "server/api/dispatch.h"
 #include "server/api/handover.h"
 #include "server/api/lookup.h"
+#include "server/api/narrow.h"
 #include "cluster/controller/topic_create.h"
 #include "wire/metadata.h"
 #include "metadata/model/defaults_core.h"
@@ -347,14 +348,16 @@ static void metadata_answer_topic(const struct metadata *m,
                                   struct metadata_response_topic *out)
 {
     const struct topic *source = lookup_resolve(m->r, topic);
+    int32_t listed = narrow_count_for(m->r, topic);
+    int32_t count = listed > 0 ? listed : source->partitions_count;
 
     metadata_response_topic_init(out);
     out->name = topic->name;
     out->topic_id = topic->id;
-    out->partitions_count = source->partitions_count;
-    out->partitions = arena_array(m->r->arena, (size_t)source->partitions_count,
-                                  sizeof(*out->partitions));
-    for (int32_t i = 0; i < source->partitions_count; i++) {
+    out->partitions_count = count;
+    out->partitions =
+        arena_array(m->r->arena, (size_t)count, sizeof(*out->partitions));
+    for (int32_t i = 0; i < count; i++) {
         metadata_answer_partition(&m->directory, &source->partitions[i], i,
                                   &out->partitions[i]);
     }

@@ -12,6 +12,7 @@
 #include "server/api/dispatch.h"
 #include "server/api/hints.h"
 #include "server/api/lookup.h"
+#include "server/api/narrow.h"
 #include "server/api/session.h"
 #include "server/queue/queues.h"
 #include "wire/share_acknowledge.h"
@@ -49,9 +50,11 @@ struct share_fetch {
 static bool share_fetch_may_read(struct share_request *request,
                                  struct str topic)
 {
-    return authorize_lists(
-        container_of(request, struct share_fetch, request)->r, ACL_TOPIC,
-        topic);
+    const struct api_request *r =
+        container_of(request, struct share_fetch, request)->r;
+
+    return authorize_lists(r, ACL_TOPIC, topic) &&
+           narrow_check_name(r, topic, NULL) == ERR_NONE;
 }
 
 static struct share_fetch *share_fetch_new(struct api_request *r,
@@ -155,6 +158,10 @@ static void share_fetch_answer_item(struct api_request *r,
     struct lookup_topic named = {.id = item->topic_id, .by_id = true};
     enum err denied = authorize_topic(r, &named, &out->error_message);
 
+    if (!denied) {
+        denied = narrow_check_reader(r, lookup_topic(r, &named),
+                                     &out->error_message);
+    }
     out->partition_index = item->partition;
     out->error_code = err_wire(denied ? denied : item->err);
     if (!denied && item->message != NULL) {

@@ -227,6 +227,7 @@ static void broker_apply_config(struct server *server)
                                  .workers = server->workers,
                                  .controller = server->controller,
                                  .plugins = server->plugins,
+                                 .net = server->net,
                                  .registry = server->registry,
                                  .notify = server->notify,
                                  .is_stopping = &server->stopping,

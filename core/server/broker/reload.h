@@ -20,6 +20,7 @@ struct reload_options {
     const struct settings_input *input; /* ... and what they were read from */
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct net *net;
     struct registry_calls *registry;
     struct workers *workers;
     struct notify *notify; /* hears of each time they are read again */

@@ -6,7 +6,11 @@
 #include "plugin/attach/plugin_manager.h"
 #include "plugin/view/view_read.h"
 
-enum { PROBLEMS_HOUR_MS = 3600 * 1000, PROBLEMS_STOPPED_MS = 60 * 1000 };
+enum {
+    PROBLEMS_HOUR_MS = 3600 * 1000,
+    PROBLEMS_READER_MS = 300 * 1000,
+    PROBLEMS_STOPPED_MS = 60 * 1000,
+};
 
 /* The text has no reason, because a reason may quote the value. */
 static void problems_check_withheld(struct problems *problems,
@@ -61,6 +65,26 @@ static void problems_check_misplaced(struct problems *problems,
     problems_add(problems, &problem);
 }
 
+static void problems_check_reader(struct problems *problems,
+                                  struct runner *runner)
+{
+    struct env *env = loop_env(controller_loop(problems->options->controller));
+    struct runner_reader reader = runner_reader(runner);
+    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "narrow"};
+
+    if (reader.last_ms == 0 ||
+        env_now_ms(env) - reader.last_ms > PROBLEMS_READER_MS) {
+        return;
+    }
+    problem.text = arena_printf(
+        problems->arena,
+        "topic \"%s\": in the last five minutes, client \"%s\" could not "
+        "consume it, because " RUNNER_READER_CAUSE,
+        runner_subject(runner).ptr, reader.client_id);
+    problem.remedy = STR_LIT(RUNNER_READER_REMEDY);
+    problems_add(problems, &problem);
+}
+
 /* What an absent plugin means for clients, if they get no error that says so.
  */
 static const char *problems_absence_effect(const struct attachment *a)
@@ -79,6 +103,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     struct problem problem = {.kind = PROBLEM_PLUGIN};
     struct str name;
 
+    problems_check_reader(problems, runner);
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
         problems_check_withheld(problems, runner);
         problems_check_misplaced(problems, runner);
