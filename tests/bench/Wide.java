@@ -1,3 +1,4 @@
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
 import org.apache.kafka.clients.producer.Callback;
@@ -6,9 +7,9 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Wide BOOTSTRAP TOPIC COUNT: sends records of 100 B with random keys, without a
- * pause, and prints the records a second. The first third warms the client up,
- * and is not part of the rate.
+ * Wide BOOTSTRAP TOPIC COUNT [NAME=VALUE ...]: sends records of 100 B with random
+ * keys, without a pause, and prints the records a second. The first third warms
+ * the client up, and is not part of the rate.
  */
 public class Wide {
     static final int POOL = 100_000;
@@ -37,9 +38,13 @@ public class Wide {
             KEYS[i] = Long.toString(random.nextLong()).getBytes();
             VALUES[i] = (event + " ".repeat(100 - event.length())).getBytes();
         }
-        var client = new KafkaProducer<>(
-            Map.of("bootstrap.servers", args[0], "compression.type", "lz4", "linger.ms", 20),
-            new ByteArraySerializer(), new ByteArraySerializer());
+        Map<String, Object> settings = new HashMap<>(
+            Map.of("bootstrap.servers", args[0], "compression.type", "lz4", "linger.ms", 20));
+
+        for (int i = 3; i < args.length; i++) {
+            settings.put(args[i].split("=")[0], args[i].split("=")[1]);
+        }
+        var client = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
         send(client, args[1], 0, warm);
         long began = System.nanoTime();
 

@@ -67,6 +67,7 @@ CASES = {
     "java_split100": partial(splitting.run, 1, 100, client=splitting.JAVA),
     "java_split1000": partial(splitting.run, 1, 1000,
                               client=splitting.WIDE_JAVA),
+    "narrow": splitting.run_narrow,
     "murmur2_named": splitting.run_named,
     "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
     "validators": validators.run,

@@ -58,22 +58,24 @@ def storing(broker: Brokers, count: int) -> Iterator[None]:
            f"records stored by {broker.name}")
 
 
-def bursts(broker: Brokers, count: int, producers: int = 1) -> dict[str, float]:
+def bursts(broker: Brokers, count: int, producers: int = 1,
+           settings: tuple[str, ...] = ()) -> dict[str, float]:
     """The floor reports the records of all partitions for partition 0."""
     check = cases.storing if isinstance(broker, brokers.Floor) else storing
     brokers.touch_memory(100 * count * len(broker.pids))
     with check(broker, count):
         return client(broker, count, "load", "bursts", broker.boot,
                       broker.topic, count, 100, *IDEMPOTENT,
-                      "compression.type=lz4", "linger.ms=20",
+                      "compression.type=lz4", "linger.ms=20", *settings,
                       env={"PRODUCERS": str(producers)})
 
 
-def java_stream(broker: Brokers, count: int) -> dict[str, float]:
+def java_stream(broker: Brokers, count: int,
+                settings: tuple[str, ...] = ()) -> dict[str, float]:
     brokers.touch_memory(100 * count * len(broker.pids))
     with storing(broker, count):
         return client(broker, count, *apache_kafka.load_program("Wide"),
-                      broker.boot, broker.topic, count)
+                      broker.boot, broker.topic, count, *settings)
 
 
 class WideCase(Case):

@@ -26,7 +26,7 @@ SCRIPTS = (
      0, (0.6, 0.6, 0.6)),
 )
 LOOPS = 9  # topics whose script never ends, three batches each
-LOOP_MS, LOOP_OVER_MS = 2.02, 1.0  # budget of one record; beyond it
+LOOP_MS, LOOP_OVER_MS = 4.04, 2.0  # two tries of one record; beyond them
 CONFIG = """
 topics = { plain = {} }
 for i = 1, %d do
@@ -91,7 +91,7 @@ def loop_ms(broker: Broker) -> float:
     record = produce.batch(b"{}")
     loops, others = [], []
     for i in range(1, LOOPS + 1):
-        for _ in range(3):  # then the plugin is left alone
+        for _ in range(3):
             loops.append(client.append(f"loop{i}", record))
             others.append(client.append("s1", record))
     return statistics.median(loops) - statistics.median(others)

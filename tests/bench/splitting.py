@@ -9,6 +9,7 @@ import pathlib
 import statistics
 import tempfile
 from collections.abc import Callable, Iterator
+from functools import partial
 
 import brokers
 from cases import confluent
@@ -20,13 +21,15 @@ from trios import TidemarkTrio
 GOAL_PARTITIONS = 100
 GOAL_RATIOS = {1: 0.5, 3: 0.33}  # by the number of brokers
 GOAL_NAMED_RATIO = 0.8
+GOAL_NARROW_RATIOS = {1: 0.8, 3: 0.7}
+GOAL_NARROW_JAVA_RATIO, GOAL_NARROW_BYTES = 0.7, 1.2
 GOAL_PART_NS, GOAL_JAVA_RECORD_NS = 4000, 15_000
 TOPICS = {"plain": "without", "split": "with"}
 CONFIG = """
 plugins = { path = "%(plugins)s" }
 topics = {
   plain = { partitions = %(partitions)d },
-  split = { partitions = %(partitions)d, partitioner = "%(plugin)s" },
+  split = { partitions = %(partitions)d, partitioner = %(plugin)s },
 }
 """
 
@@ -35,7 +38,7 @@ topics = {
 class Client:
     name: str
     send: Callable[[Brokers, int], dict[str, float]]
-    plugin: str
+    plugin: str  # as config.lua has it
     records: int
 
 
@@ -51,12 +54,26 @@ def named_bursts(broker: Brokers, count: int) -> dict[str, float]:
     return python_bursts(broker, count, 0 if broker.topic == "split" else -1)
 
 
-CONFLUENT = Client("confluent-kafka", python_bursts, "murmur2", 300_000)
+CONFLUENT = Client("confluent-kafka", python_bursts, '"murmur2"', 300_000)
 NAMED = dataclasses.replace(CONFLUENT, send=named_bursts,
                             name="confluent-kafka, names one partition")
-LIBRDKAFKA = Client("librdkafka", bursts, "murmur2", 200_000)
-JAVA = Client("Java", java_stream, "crc32", 300_000)
+LIBRDKAFKA = Client("librdkafka", bursts, '"murmur2"', 200_000)
+JAVA = Client("Java", java_stream, '"crc32"', 300_000)
 WIDE_JAVA = dataclasses.replace(JAVA, records=60_000)
+NARROW = '{ "%s", narrow = { client_ids = { "shop" } } }'
+NARROW_LIBRDKAFKA = Client(
+    "librdkafka, narrow", partial(bursts, settings=("client.id=shop",)),
+    NARROW % "murmur2", 600_000)
+
+
+def narrow_java_stream(broker: Brokers, count: int) -> dict[str, float]:
+    """Without the plugin, the client keeps its default batch size."""
+    return java_stream(broker, count, (
+        "client.id=shop", *["batch.size=500000"] * (broker.topic == "split")))
+
+
+NARROW_JAVA = Client("Java, narrow", narrow_java_stream, NARROW % "crc32",
+                     1_500_000)
 
 
 class Single(brokers.Tidemark):
@@ -119,6 +136,15 @@ def missed_goals(count: int, client: Client, turns: list[dict],
     if client is NAMED:
         return ([f"a second >= {GOAL_NAMED_RATIO} x no plugin"]
                 * (ratio < GOAL_NAMED_RATIO))
+    if client is NARROW_JAVA:
+        return ([f"a second >= {GOAL_NARROW_JAVA_RATIO} x no plugin"]
+                * (ratio < GOAL_NARROW_JAVA_RATIO))
+    if client is NARROW_LIBRDKAFKA:
+        least = GOAL_NARROW_RATIOS[count]
+        return [f"a second >= {least} x no plugin"] * (ratio < least) + above(
+            statistics.median(turn["split"]["bytes"] / turn["plain"]["bytes"]
+                              for turn in turns),
+            GOAL_NARROW_BYTES, "bytes, x no plugin")
     if client is not LIBRDKAFKA:
         return above(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
     least = GOAL_RATIOS[count]
@@ -166,3 +192,9 @@ def run(count: int, *partitions: int,
 def run_named() -> Iterator[Row]:
     for client in (CONFLUENT, NAMED):
         yield make_row(client, 1, GOAL_PARTITIONS)
+
+
+def run_narrow() -> Iterator[Row]:
+    for client, count in ((NARROW_LIBRDKAFKA, 1), (NARROW_LIBRDKAFKA, 3),
+                          (NARROW_JAVA, 1)):
+        yield make_row(client, count, GOAL_PARTITIONS)

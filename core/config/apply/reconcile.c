@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "config/apply/step_of_item.h"
-#include "config/apply/steps_narrow.h"
 #include "config/apply/steps_preflight.h"
 #include "config/settings/settings_create.h"
 #include "config/plan/policy_order_core.h"
@@ -545,19 +544,12 @@ static void reconcile_run(struct steps_run *run)
     reconcile_subjects(reconcile, reconcile_run_steps);
 }
 
-static void reconcile_run_checked(void *run)
-{
-    reconcile_run(run);
-}
-
-/* A start or a client does not wait for other brokers to load plugins. It must
- * attach a topic's first serializers even if one of those cannot load them. */
+/* A start or a client does not wait for other brokers. It must attach a topic's
+ * first serializers even if one of those cannot load them. */
 static void reconcile_preflight(struct reconcile *reconcile)
 {
     if (reconcile->options.occasion == RECONCILE_RELOAD) {
         steps_preflight(&reconcile->run, reconcile_run);
-    } else if (reconcile->options.occasion == RECONCILE_CLUSTER_START) {
-        steps_narrow(&reconcile->run, reconcile_run_checked, &reconcile->run);
     } else {
         reconcile_run(&reconcile->run);
     }

@@ -37,7 +37,7 @@ struct reconcile_options {
     const char *data_folder;
     struct controller *controller;
     struct plugin_manager *plugins;
-    struct net *net; /* of clients; may be NULL */
+    struct net *net; /* of clients */
     struct registry_calls *registry;
     /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */
     const struct map *created;

@@ -11,7 +11,7 @@ struct plugin_manager;
 struct steps_options {
     struct controller *controller;
     struct plugin_manager *plugins;
-    struct net *net; /* of clients; may be NULL */
+    struct net *net; /* of clients */
     struct topic_create_defaults topic_defaults;
 };
 

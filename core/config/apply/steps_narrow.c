@@ -163,8 +163,7 @@ void steps_narrow(struct steps_run *run, void (*done)(void *arg), void *arg)
     if (look->steps != NULL) {
         narrow_ask_peers(look);
     }
-    if (look->steps == NULL || run->options.net == NULL ||
-        !net_list(run->options.net, &look->page)) {
+    if (look->steps == NULL || !net_list(run->options.net, &look->page)) {
         narrow_count(look);
     }
 }

@@ -151,11 +151,13 @@ struct advice advice_give(const struct advice_facts *facts, struct arena *arena)
             advice_narrow(facts, spread->software, spread->client_id, arena);
         advice.is_spread = true;
     } else if (advice.is_spread) {
+        struct str narrow =
+            advice_narrow(facts, splits->software, splits->client_id, arena);
+        bool is_tuning_best = splits->hash != SPLITS_NO_HASH; /* no splits */
+
         advice.remedy = arena_printf(
-            arena, "%s; or %s",
-            advice_narrow(facts, splits->software, splits->client_id, arena)
-                .ptr,
-            advice.remedy.ptr);
+            arena, "%s; or %s", is_tuning_best ? advice.remedy.ptr : narrow.ptr,
+            is_tuning_best ? narrow.ptr : advice.remedy.ptr);
     }
     if (!str_is_null(advice.problem)) {
         advice.problem = arena_printf(

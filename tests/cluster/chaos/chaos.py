@@ -14,7 +14,6 @@ import time
 
 import pytest
 
-import reader_check
 import chaos_jobs
 import chaos_ledger
 import chaos_report
@@ -25,6 +24,7 @@ import chaos_topics
 import chaos_views
 import folders
 import network
+import reader_check
 from chaos_backup import Backups
 from chaos_faults import Faults
 from chaos_group import ReadingGroup

@@ -16,10 +16,10 @@ import chaos_ledger
 import chaos_security
 import chaos_sum
 import txn
-from reader_check import Sent, Stored
 from chaos_load import end_of
 from chaos_topics import (BALANCES, BOOKED, LATEST, REMINDERS, SOURCE, STATE,
                           Topic)
+from reader_check import Sent, Stored
 from cluster import Cluster, until
 from node import PROGRAM, Node, die_with_parent
 

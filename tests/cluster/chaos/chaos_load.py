@@ -8,11 +8,11 @@ import time
 import chaos_security
 import records
 import txn
-from reader_check import Sent, Stored
-from chaos_topics import (ALL_PARTITIONS, BALANCES, PARTITIONS, QUEUED,
-                          REMINDERS, SOURCE, TARGETS, TOPICS, VIEW_PARTITIONS,
-                          by_topic, topic_of)
+from chaos_topics import (ALL_PARTITIONS, BALANCES, NARROW_PRODUCERS,
+                          PARTITIONS, QUEUED, REMINDERS, SOURCE, TARGETS,
+                          TOPICS, VIEW_PARTITIONS, by_topic, topic_of)
 from node import Closed
+from reader_check import Sent, Stored
 from workload import Worker
 from writer_process import WriterProcess
 
@@ -68,7 +68,11 @@ class Producer(Worker):
         self.sent.append(Sent(self.name, number, lane, key, home, values,
                               self.sequences[lane], time.time()))
         self.sequences[lane] += 1
-        self.client.send(number, *lane, key)
+        if topic_of(lane).is_narrow and self.name in NARROW_PRODUCERS:
+            self.sent[-1].subject = lane[0]
+            self.client.send(number, lane[0], -1, key)
+        else:
+            self.client.send(number, *lane, key)
 
     def on_report(self, number, error):
         record = self.sent[number]
@@ -103,6 +107,7 @@ def start_producers(cluster, chance):
     lanes = [lane for topic in TOPICS.values() for lane in topic.lanes()
              if not topic.rejects and topic.width == PARTITIONS
              and topic not in (SOURCE, *TARGETS)]
+    lanes += TOPICS["narrow"].lanes()
     wide = TOPICS["wide"].lanes() + TOPICS["scattered"].lanes()
     strict = [chance.choice(TOPICS["strict"].lanes())]
     return [Producer(cluster, chance, *how) for how in (

@@ -9,13 +9,18 @@ import chaos_jobs
 import chaos_ledger
 import chaos_security
 import chaos_views
-from reader_check import DROPPED, REJECTED
+from carts import java_partition
 from clients import ROOT
+from reader_check import DROPPED, REJECTED
 
 PARTITIONS = 3
 KEYS = 3 * 5 * 7 * 11
 PLUGINS = {
     "modulo": "return function(key, all) return tonumber(key) % #all end",
+    "loops": """return function(key, all)
+      while tonumber(key) % 77 == 0 do end
+      return tonumber(key) % #all
+    end""",
     "sift": """return { api = 1, on_produce = function(record)
       if tonumber(record.key) % 5 == 0 then return tm.reject("bad") end
       if tonumber(record.key) % 11 == 0 then return tm.drop("unwanted") end
@@ -31,6 +36,10 @@ PLUGINS = {
     end }}""" for stamp in "ab"},
 }
 MOVE = 'partitioner = "modulo"'
+# These producers let their client choose, and rely on the order of all records.
+NARROW_PRODUCERS = "confluent", "java", "python"
+NARROW = ('partitioner = { "loops", on_error = "murmur2", narrow = { '
+          'client_ids = { "confluent", "java", "python" } } }')
 SIFT = '{ "sift", on_error = "dead_letter" }'
 # The serializers of the topic "changed". All give the same verdicts.
 LINEUPS = (f'{SIFT}, "stamp-a"', f'"stamp-b", {SIFT}',
@@ -52,6 +61,7 @@ class Topic:
     copies: int = 3
     keys: int = KEYS
     moves: bool = False
+    is_narrow: bool = False
     sifts: bool = False
     stamps: bool = False
     rejects: bool = False
@@ -63,7 +73,8 @@ class Topic:
         serializers = (lineup if self.stamps else SIFT if self.sifts else
                        '"strict"' if self.rejects else None)
         return f"topics.{self.name} = {{ " + ", ".join(filter(None, (
-            f"partitions = {self.width}", self.moves and MOVE,
+            f"partitions = {self.width}",
+            NARROW if self.is_narrow else self.moves and MOVE,
             serializers and f"serializers = {{ {serializers} }}",
             self.copies == 2 and TWO_COPIES,
             self.is_compacted and COMPACTION,
@@ -83,6 +94,9 @@ class Topic:
             return REJECTED, (value,)
         if self.sifts and key % 5 == 0:
             return (f"{self.name}.dlq", index), (value,)
+        if self.is_narrow and key % 77 == 0:
+            home = java_partition(b"%d" % key, self.width)
+            return (self.name, home), (value,)
         values = (value + b" a", value + b" b") if self.stamps else (value,)
         if self.sifts and key % 11 == 0:
             return DROPPED, values
@@ -101,6 +115,7 @@ TOPICS = {topic.name: topic for topic in (
     SOURCE, *TARGETS, *QUEUED,
     Topic("plain"),
     Topic("moved", moves=True),
+    Topic("narrow", moves=True, is_narrow=True),
     Topic("fragile", copies=2, moves=True),
     Topic("sifted", sifts=True),
     Topic("changed", moves=True, sifts=True, stamps=True),

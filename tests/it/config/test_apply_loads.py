@@ -168,7 +168,8 @@ def test_a_plugin_that_fails_only_after_the_change_is_taken_back(site):
 
 
 def test_doctor_and_plan_name_a_disabled_plugin(site):
-    site.declare("{ t = { partitions = 2, partitioner = 'endless' } }")
+    site.declare("{ t = { partitions = 2,\n"
+                 "  partitioner = { 'endless', mode = 'shadow' } } }")
     site.apply()
     for _ in range(3):
         calls.append(site.raw, "t", batch([b"v"]))

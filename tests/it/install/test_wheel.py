@@ -62,7 +62,7 @@ def test_the_guide_and_the_tests_of_a_user(tmp_path):
 
     plugin, topic = blocks(page("README.md"), "lua")[:2]
     (tmp_path / "plugins").mkdir()
-    (tmp_path / "plugins/big-orders.lua").write_text(plugin)
+    (tmp_path / "plugins/big-customer.lua").write_text(plugin)
     (tmp_path / "config.lua").write_text(page("config.lua") + topic)
     for code in blocks(page("core/docs/testing.md"), "python"):
         (tmp_path / code.split()[1]).write_text(code)

@@ -26,7 +26,7 @@ const p = Number(named), value = Buffer.from(text)
 const keys = Array.from({ length: count }, (_, i) => Buffer.from(`${i}`))
 const messages = keys.map(key => (LINE))
 """
-# By package: a file with the place for the guide's LINE, and for its SETTING.
+# By package: a file with the place for the manual's LINE, and for its SETTING.
 PROGRAMS = {
     "confluent-kafka": ("send.py", PYTHON + """import confluent_kafka as ck
 producer = ck.Producer({"bootstrap.servers": boot, "linger.ms": 20000})
@@ -87,7 +87,7 @@ def advice(client: clients.Client) -> list[str]:
     """The pieces of code in the client's row."""
     name = client.name.rstrip("-23")
     row, = re.findall(rf"^\| @?{name}\b.*", section(
-        "Name one partition", "plugins/PARTITIONERS.md"), re.M | re.I)
+        "Name one partition", "plugins/REFERENCE.md"), re.M | re.I)
     return re.findall("`(.*?)`", row)
 
 
@@ -116,7 +116,7 @@ def send_with_driver(client: clients.Client, boot: str, topic: str) -> None:
         partition=NAMED, linger_ms=1000)
 
 
-def test_the_line_of_the_guide_gives_large_parts(
+def test_the_line_of_the_manual_gives_large_parts(
         client: clients.Client, served: Serving,
         tmp_path: pathlib.Path) -> None:
     boot, topic = served.broker.bootstrap, client.name

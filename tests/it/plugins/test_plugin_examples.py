@@ -20,7 +20,7 @@ OTHERS = ["{}", "[1]", "7", "null"]
 # - unchanged, c changed, r rejected, d dropped or a dead letter,
 # k routed by a key, ! failed with a reason.
 EXPECTED = {
-    "README big-orders": ("total", "11110111 11 111"),
+    "README big-customer": ("customer", "92------ -- ---"),
     "PARTITIONERS by-customer": ("customer.id", "12221!!! -- ---"),
     "PARTITIONERS by-customer-v2": ("customer.id", "90003!!! -- ---",
                                     "vip=42"),

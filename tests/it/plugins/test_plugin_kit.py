@@ -273,7 +273,7 @@ end""")
 def test_a_plugin_that_is_left_alone_says_until_when(kit, start_broker):
     kit.plugin("fails", "return function() while true do end end")
     (kit.path / "config.lua").write_text(
-        "topics = { a = { partitions = 2, partitioner = 'fails' } }")
+        "topics = { a = { partitions = 2, shadow_partitioner = 'fails' } }")
     broker = start_broker(CONFIG=str(kit.path / "config.lua"))
     for _ in range(20):  # a timeout after a stall of the machine does not count
         subprocess.run(

@@ -16,7 +16,6 @@ from clients import Record
 from records import batch
 from serving import serving
 from sifting import stored
-from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -183,13 +182,15 @@ def test_garbage_does_not_stop_an_assignor(served):
     assert "1 passed, 0 failed" in kit(served, "test", "shares")
 
 
-def test_a_plugin_that_needs_more_memory_is_disabled(served, raw, topic):
+def test_a_plugin_that_needs_more_memory_fails(served, raw, topic):
     declare(served, topic, 'partitions = 2, partitioner = { "greedy", '
             'on_error = "reject" }')
     large = produce(raw, topic, batch([b"x" * 900_000]))  # has time enough
     assert "needs more than 4 MiB of memory" in large["ErrorMessage"]
-    until(lambda: "it is disabled"
-          in produce(raw, topic, batch([b"x"]))["ErrorMessage"])
+    for _ in range(5):
+        assert "failed for record 0: " in (
+            message := produce(raw, topic, batch([b"x"]))["ErrorMessage"])
+    assert "disabled" not in message
     assert stored(raw, topic, 1) == []
 
 
@@ -234,7 +235,7 @@ def test_huge_keys_in_a_cache_do_not_stay(served, raw, topic):
     declare(served, topic, 'partitions = 2, partitioner = "caches"')
     for n in range(6):
         append(raw, topic, batch([b"huge"], key=b"%d" % n * 810_000))
-    assert stats(served, topic)["timeouts"] == 1
+    assert stats(served, topic)["moved"] == 6  # after a try with a new state
     for n in range(10):
         append(raw, topic, batch([b"good"] * 200, key=[
             b"%d-%0999d" % (n, i) for i in range(200)]))
@@ -273,13 +274,14 @@ def test_a_compacted_topic_has_no_fallback_for_a_limit(
         served, raw, topic, on_error):
     compacted(served, topic, on_error)
     append(raw, topic, batch([b"v1"], key=b"u7"))
-    for key, reason in [(b"loop", "took more than")] * 3 + [
-            (b"u7", "it is disabled")]:
-        part = produce(raw, topic, batch([b"v2"], key=key))
+    for _ in range(4):
+        part = produce(raw, topic, batch([b"v2"], key=b"loop"))
         assert part["ErrorCode"] == POLICY_VIOLATION
         assert "a compacted topic" in part["ErrorMessage"]
-        assert reason in part["ErrorMessage"]
-    assert [stored(raw, topic, p) for p in range(4)] == [[], [], [], [b"v1"]]
+        assert "took more than" in part["ErrorMessage"]
+    append(raw, topic, batch([b"v3"], key=b"u7"))
+    assert [stored(raw, topic, p) for p in range(4)] == [
+        [], [], [], [b"v1", b"v3"]]
 
 
 def test_a_partitioner_rejects_records(served, raw, topic):

@@ -204,10 +204,9 @@ def test_a_stored_plugin_that_cannot_be_loaded_does_what_on_error_says(folder):
     folder.broker.restart()
     assert re.search(r'topic "a": its partitioner large cannot run',
                      folder.broker.log())
-    assert folder.home("a") == 0
     with Connection(folder.broker.bootstrap) as raw:
-        part = produce(raw, "b", records.batch([b"v"]))
-        assert part["ErrorCode"] == 44, part
+        assert [produce(raw, topic, records.batch([b"v"]))["ErrorCode"]
+                for topic in "ab"] == [6, 44]
 
 
 def test_a_topic_that_is_deleted_takes_its_plugin_with_it(folder):

@@ -15,9 +15,6 @@ PLUGINS = {"by-value": """return function(_, all, _, record)
   return tonumber(record.value) % #all
 end""", "leaves-one": """return function(_, all, _, record)
   if record.value ~= "7" then return tonumber(record.value) % #all end
-end""", "fails-once": """return function(_, all, _, record)
-  assert(record.value ~= "7")
-  return tonumber(record.value) % #all
 end""", "reads-partition": """return function(_, all, _, record)
   return (tonumber(record.value) + record.partition) % #all
 end"""}
@@ -69,10 +66,8 @@ def test_both_commands_name_the_client_and_the_setting(served: Serving) -> None:
     assert 4 < row["parts"] / row["split_batches"] <= PARTITIONS
     assert 'client "shop" (confluent-kafka-python)' in row["advice"]
     assert "partitioner=murmur2_random" in row["remedy"]
-    remedy = ("the plugin has placed every record so far; if it never returns "
-              "nil or keeps a record after an error, let each producer "
-              'name one fixed partition (see "Name one partition" in the page '
-              f"Partitioners); or {row['remedy']}")
+    remedy = row["remedy"]
+    assert 'narrow = { client_ids = { "bad-producer" } }' in remedy
     assert findings(served, "bad") == [{
         "check": "partitioners", "status": "advice",
         "text": f'topic "bad": {row["advice"]}', "remedy": remedy}]
@@ -102,7 +97,7 @@ def test_the_advised_partitioner_ends_the_splitting(
 
 def test_large_parts_get_no_advice(served: Serving) -> None:
     declare(served, "large", '"by-value"')
-    produce(served, "large", 10 * RECORDS, batch_num_messages=10_000)
+    produce(served, "large", 10 * RECORDS, 0, batch_num_messages=10_000)
     row = stats(served, "large")
     assert row["split_records"] / row["parts"] > 10
     assert (row["advice"], row["remedy"]) == (None, None)
@@ -134,28 +129,35 @@ def test_larger_batches_help_kafka_python(served: Serving) -> None:
     assert large["parts"] - small["parts"] == PARTITIONS
 
 
-def advises_one_partition(served: Serving, topic: str) -> bool:
-    finding, = findings(served, topic)
-    return "name one fixed partition" in finding["remedy"]
+def advises_narrow(served: Serving, topic: str) -> bool:
+    return "narrow = {" in stats(served, topic)["remedy"]
 
 
-def test_one_partition_is_advised_until_producers_name_one(
+def test_narrow_is_advised_until_producers_name_one_partition(
         served: Serving) -> None:
-    declare(served, "spread", '"by-value"')
+    declare(served, "spread", '"murmur2"')
     produce(served, "spread")
-    assert advises_one_partition(served, "spread")
+    assert advises_narrow(served, "spread")
     for partition in range(6):
         produce(served, "spread", 1000, partition=partition)
-    assert not advises_one_partition(served, "spread")
+    assert not advises_narrow(served, "spread")
+
+
+def test_a_narrow_producer_with_small_batches_gets_its_batch_size(
+        served: Serving) -> None:
+    declare(served, "small",
+            '{ "murmur2", narrow = { client_ids = { "shop" } } }')
+    produce(served, "small")
+    assert stats(served, "small")["remedy"].startswith("raise linger.ms")
 
 
 @pytest.mark.parametrize("topic,partitioner", [
-    ("leaves", '"leaves-one"'), ("fails", '"fails-once"'),
-    ("reads", '"reads-partition"'),
+    ("leaves", '"leaves-one"'), ("reads", '"reads-partition"'),
     ("keyed", '{ "by-value", apply_to = "keyed" }'),
     ("kept", '{ "by-value", keep = { client_ids = { "other" } } }')])
-def test_one_partition_is_not_advised_if_the_choice_matters(
+def test_narrow_is_advised_also_if_the_choice_matters(
         served: Serving, topic: str, partitioner: str) -> None:
     declare(served, topic, partitioner)
     produce(served, topic)
-    assert not advises_one_partition(served, topic)
+    assert stats(served, topic)["uses_client_choice"]
+    assert advises_narrow(served, topic)

@@ -127,10 +127,11 @@ def test_the_registry_leaves_the_listeners_of_the_settings_alone(tidemark):
 
 
 def test_a_partitioner_apply_and_sql(tidemark):
-    assert "big-orders" in tidemark.run("plan")
+    assert "big-customer" in tidemark.run("plan")
     assert "Applied" in tidemark.apply(pathlib.Path("config.lua"))
     tidemark.run("produce", "orders", "--key", "ada",
-                 input='{"total": 25}\n{"total": 4000}\n')
+                 input='{"customer": "ada", "total": 25}\n'
+                       '{"customer": "acme", "total": 4000}\n')
     assert tidemark.sql("-- all\nselect partition, value ->> 'total' from "
                         "records where topic = 'orders'") == [(0, 4000),
                                                               (3, 25)]

@@ -272,11 +272,11 @@ static void nonsense_and_blow_ups_fail_only_their_record(void **state)
     }
 }
 
-static void a_second_timeout_fails_the_rest(void **state)
+static void each_timeout_fails_only_its_record(void **state)
 {
     (void)state;
     add(PRODUCE("while r.value == 'x' do end"));
-    assert_string_equal(produce("x a x b -"), "x:reject a x:reject b:reject -");
+    assert_string_equal(produce("x a x b -"), "x:reject a x:reject b -");
     assert_int_equal(f.members[0].tally.overruns.runaways, 2);
     assert_string_equal(produce("a"), "a");
 }
@@ -348,8 +348,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(parts_are_replaced, reset, reset),
         cmocka_unit_test_setup_teardown(
             nonsense_and_blow_ups_fail_only_their_record, reset, reset),
-        cmocka_unit_test_setup_teardown(a_second_timeout_fails_the_rest, reset,
-                                        reset),
+        cmocka_unit_test_setup_teardown(each_timeout_fails_only_its_record,
+                                        reset, reset),
         cmocka_unit_test_setup_teardown(a_batch_cannot_grow_without_bound,
                                         reset, reset),
         cmocka_unit_test_setup_teardown(

@@ -3,6 +3,8 @@
 #include "lib/fixture.h"
 #include "plugin/host/plugin.h"
 
+#include <stdio.h>
+
 enum { PARTITIONS = 12, RECORDS_MAX = 1000 };
 
 struct fixture {
@@ -227,7 +229,7 @@ static void what_does_not_end_is_stopped(void **state)
     }
 }
 
-static void a_second_timeout_ends_the_batch(void **state)
+static void a_trial_gives_a_batch_of_endless_loops_up(void **state)
 {
     struct fixture *f = *state;
 
@@ -241,24 +243,50 @@ static void a_second_timeout_ends_the_batch(void **state)
     run(f);
     assert_int_equal(f->homes[0], 5);
     assert_int_equal(f->batch.failures, RECORDS_MAX - 1);
-    assert_int_equal(f->batch.overruns.count, 2);
-    assert_int_equal(f->batch.overruns.runaways, 2);
+    assert_int_equal(f->batch.overruns.count, PLUGIN_OVERRUNS_MAX);
+    assert_in_range(f->batch.overruns.runaways, 2, PLUGIN_OVERRUNS_MAX);
 }
 
-static void records_that_fail_slowly_end_the_batch(void **state)
+static void records_that_fail_slowly_do_not_overrun(void **state)
 {
     struct fixture *f = *state;
 
     assert_int_equal(load(f,
                           "return function()\n"
-                          "  for _ = 1, 1e5 do end\n  error('no')\nend\n",
+                          "  for _ = 1, 2e4 do end\n  error('no')\nend\n",
                           NULL),
                      ERR_NONE);
     records(f, RECORDS_MAX, NULL);
     run(f);
     assert_int_equal(f->batch.failures, RECORDS_MAX);
-    assert_int_equal(f->batch.overruns.count, 2);
-    assert_int_equal(f->batch.overruns.runaways, 0);
+    assert_int_equal(f->batch.overruns.count, 0);
+}
+
+/* The slow script takes many turns, and draws the same numbers. */
+static void turns_do_not_change_the_numbers_of_chance(void **state)
+{
+    static int32_t quick[RECORDS_MAX];
+    struct fixture *f = *state;
+
+    for (int spins = 0; spins <= 40000; spins += 40000) {
+        char source[200];
+
+        snprintf(source, sizeof(source),
+                 "return { api = 1, needs = { 'random' }, partition =\n"
+                 "function() for _ = 1, %d do end\n"
+                 "return tm.random.integer(0, 11) end }",
+                 spins);
+        plugin_close(f->plugin);
+        plugin_program_unref(f->program);
+        assert_int_equal(load(f, source, NULL), ERR_NONE);
+        records(f, RECORDS_MAX, NULL);
+        run(f);
+        assert_int_equal(f->batch.failures, 0);
+        if (spins == 0) {
+            memcpy(quick, f->homes, sizeof(quick));
+        }
+    }
+    assert_memory_equal(quick, f->homes, sizeof(quick));
 }
 
 static void a_record_is_gone_after_its_call(void **state)
@@ -450,12 +478,14 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(what_does_not_end_is_stopped, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(records_that_fail_slowly_end_the_batch,
+        cmocka_unit_test_setup_teardown(records_that_fail_slowly_do_not_overrun,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(
             more_labels_than_fit_are_counted_together, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_second_timeout_ends_the_batch, setup,
-                                        teardown),
+        cmocka_unit_test_setup_teardown(
+            a_trial_gives_a_batch_of_endless_loops_up, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            turns_do_not_change_the_numbers_of_chance, setup, teardown),
         cmocka_unit_test_setup_teardown(a_record_is_gone_after_its_call, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(threads_and_generations_share_tm_kv,

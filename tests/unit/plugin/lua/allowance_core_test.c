@@ -39,6 +39,20 @@ static void a_jump_of_the_clock_leaves_a_quarter_of_the_time(void **state)
     assert_int_equal(end_ns(&use, 900 * MS), 905 * MS);
 }
 
+static void an_input_that_meets_the_reserve_gets_its_own_time(void **state)
+{
+    struct allowance_use use = {.allowance = {.base_ns = 8 * MS,
+                                              .max_ns = 50 * MS,
+                                              .own_ns = 3 * MS,
+                                              .own_byte_ns = 1000},
+                                .inputs = 9,
+                                .earlier_bytes = 5000,
+                                .bytes = 7000};
+
+    (void)state;
+    assert_int_equal(end_ns(&use, 6 * MS), 11 * MS);
+}
+
 static void a_thread_that_does_not_run_loses_no_time(void **state)
 {
     struct allowance_use use = {.allowance.base_ns = 20 * MS};
@@ -91,6 +105,7 @@ int main(void)
         cmocka_unit_test(
             an_endless_loop_ends_at_the_first_tick_after_its_limit),
         cmocka_unit_test(a_jump_of_the_clock_leaves_a_quarter_of_the_time),
+        cmocka_unit_test(an_input_that_meets_the_reserve_gets_its_own_time),
         cmocka_unit_test(a_thread_that_does_not_run_loses_no_time),
         cmocka_unit_test(bytes_add_time_up_to_the_maximum),
         cmocka_unit_test(a_script_that_reaches_further_inputs_is_not_stuck),

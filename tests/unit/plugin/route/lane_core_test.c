@@ -102,6 +102,19 @@ plugins_may_answer_in_any_order_and_the_lane_keeps_its_own(void **state)
            "    write c\n");
 }
 
+static void a_slow_batch_does_not_hold_up_another_client(void **state)
+{
+    replay("lane\n"
+           "arrive a id=7\n"
+           "    ask about a\n"
+           "arrive b id=8\n"
+           "    ask about b\n"
+           "stays b\n"
+           "    write b\n"
+           "stays a\n"
+           "    write a\n");
+}
+
 /* In flight it is joined; complete it is answered. The plugin is not asked. */
 static void a_retry_is_answered_as_the_first_try_was(void **state)
 {
@@ -964,6 +977,7 @@ int main(void)
         cmocka_unit_test(a_client_without_an_id_needs_no_receipt),
         cmocka_unit_test(
             plugins_may_answer_in_any_order_and_the_lane_keeps_its_own),
+        cmocka_unit_test(a_slow_batch_does_not_hold_up_another_client),
         cmocka_unit_test(a_retry_is_answered_as_the_first_try_was),
         cmocka_unit_test(
             a_whole_batch_waits_for_earlier_receipts_and_their_parts_for_the_lane),
