@@ -445,7 +445,9 @@ static void sift_finish(struct sift *sift, enum err err)
 {
     struct job *job = sift->job;
 
-    err = err ? err : sift_take_verdict(sift);
+    if (!err && sift->ask.header != NULL) {
+        err = sift_take_verdict(sift);
+    }
     if (!err) {
         err = sift_all_stay(sift) ? sift_keep_whole(sift) : sift_split(sift);
     }

@@ -87,15 +87,15 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .logs_all = kit->logs_all,
                                .complaints = &kit->complaints};
 
-    if (kit->settings != NULL) {
-        spec.time_factor = kit->settings->limits.plugin_time_factor;
-    }
     if (kit->declared != NULL) {
         enum attachment_stage stage = kit->declared->spec.stage;
 
         runner_specify(stage, kit->settings->limits.plugin_memory_bytes, &spec);
         spec.node_id = kit->settings->node.id;
         spec.splits_lists = options.ptr != kit->declared->spec.options.ptr;
+    }
+    if (kit->settings != NULL) {
+        spec.time_factor = kit->settings->limits.plugin_time_factor;
     }
     if (str_is_null(spec.topic) && spec.kind != PLUGIN_ASSIGNOR) {
         spec.topic = STR_LIT("test");

@@ -79,8 +79,8 @@ def test_the_order_holds_through_a_rolling_restart_and_a_kill(new_cluster):
               for index in range(PARTITIONS)
               for offset, value in cluster.read("orders", index)]
     for shop in shops:
-        shop.ledger.assert_exact(copy for copy in stored if copy.value.split()[0]
-                                 == shop.name.encode())
+        shop.ledger.assert_exact(copy for copy in stored
+                                 if copy.value.startswith(shop.name.encode()))
 
 
 @pytest.mark.parametrize("how", ("apply", "reload"))

@@ -1,4 +1,4 @@
-"""Events of customers, which a partitioner brings together, and their producers.
+"""Customers' events, which a partitioner brings together, and their producers.
 
 The key is the event's id, so a client spreads each customer's events."""
 import json

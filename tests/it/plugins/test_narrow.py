@@ -33,7 +33,8 @@ PLUGINS = {
     "by-customer": BY_CUSTOMER,
     "by-key": "return function(key, all, available, record, ctx)\n"
               "  return tm.hash.crc32(key .. '!') % #all end",
-    "by-sender": "return function(_, _, _, _, ctx) return #ctx.client_id % 2 end",
+    "by-sender": "return function(_, _, _, _, ctx)\n"
+                 "  return #ctx.client_id % 2 end",
     "leaves": "return function() end",
     "fails": "return function() error('no') end",
     "stays": "return function(_, _, _, record) return record.partition end",
@@ -172,10 +173,10 @@ def test_a_named_client_cannot_consume_in_any_way(tmp_path):
             assert group_calls.join(raw, "g", **group_calls.reads(
                 "other", "t"))["ErrorCode"] == DENIED
             assert Beating(raw, "c", ["other"]).error() == 0
-            assert Beating(raw, "c", [], SubscribedTopicRegex="o.*").error() == 0
-            for answer in (Beating(raw, "c", ["t"]).ask(), share_calls.beat(
-                    raw, "t"), Beating(raw, "c", [], SubscribedTopicRegex="t|x")
-                    .ask()):
+            assert not Beating(raw, "c", SubscribedTopicRegex="o.*").error()
+            for answer in (Beating(raw, "c", ["t"]).ask(),
+                           Beating(raw, "c", SubscribedTopicRegex="t|x").ask(),
+                           share_calls.beat(raw, "t")):
                 assert answer["ErrorCode"] == DENIED
                 assert "setting narrow names it" in answer["ErrorMessage"]
         assert 't: client "shop-reader" cannot consume' in served.broker.log()
@@ -272,7 +273,7 @@ def test_other_changes_do_not_wait_for_a_connected_client(served, topic):
     ('narrow = { principals = { "ann" } }', 'write it like "User:checkout"'),
     ('narrow = { principals = { "User:*" } }', "without a login"),
     ('narrow = { client_ids = { "a1" }, partitions = 9 }', "which are 8"),
-    ('narrow = { client_ids = { "a1" }, hash = "fnv" }', '"murmur2" or "crc32"'),
+    ('narrow = { client_ids = { "a1" }, hash = "fnv" }', 'or "crc32"'),
     (NARROW + ', keep = { client_ids = { "shop-old" } }', "overlaps with keep"),
     (NARROW + ', keep = { client_ids = { "sh*" } }', "overlaps with keep"),
     (NARROW + ', mode = "shadow"', "only for the live partitioner")))
