@@ -163,6 +163,34 @@ def test_unplaced_batches_without_keys_are_spread_whole(served, topic):
     assert {partition for _, partition in places} == set(range(PARTITIONS))
 
 
+def test_narrow_works_beside_dead_letters_a_view_and_a_pipeline(tmp_path):
+    """The worker's and the view's readers see all partitions, although the
+    patterns fit every id of Tidemark's own clients."""
+    with serving(tmp_path, PLUGINS) as served:
+        served.config(f"""topics = {{ copy = {{}}, t = {{
+          partitions = {PARTITIONS}, dead_letter = {{}},
+          serializers = {{ {{ "json-schema", on_error = "dead_letter",
+                              schema = {{ required = {{ "id" }} }} }} }},
+          partitioner = {{ "by-customer", narrow = {{
+            client_ids = {{ "shop", "tidemark*" }} }} }} }} }}
+          views = {{ all = {{ from = "t" }} }}
+          pipelines = {{ p = {{ from = "t", to = "copy", processor = inline [[
+            return {{ api = 2, on_record = function() tm.forward() end }}
+          ]] }} }}""")
+        served.run("apply", "--yes")
+        ledger = carts.by_customer("t", PARTITIONS)
+        events = carts.events(ledger, "p", 100)
+        send_confluent(served.broker.bootstrap, "t",
+                       [*events[:99], (b"bad", b"{}"), *events[99:]],
+                       client_id="shop")
+        ledger.assert_exact(printed(served.consume("t")))
+        assert [row["key"] for row in served.consume("t.dlq")] == ["bad"]
+        until(lambda: len(served.consume("copy")) == len(events))
+        with connect(served, "shop") as raw:
+            assert listed(raw, "all") == PARTITIONS
+            assert calls.fetch(raw, "all", partition=3)["ErrorCode"] == 0
+
+
 def test_a_named_client_cannot_consume_in_any_way(tmp_path):
     with serving(tmp_path, PLUGINS) as served:
         declare(served, "t")
