@@ -19,6 +19,11 @@ struct advice {
     struct str problem;
     struct str remedy;
     bool is_spread; /* a producer addresses several partitions */
+    /* The advice that holds if one of `suspects` (spread_list_suspects()) has
+     * another lane on another broker. */
+    struct str suspects;
+    struct str suspect_problem;
+    struct str suspect_remedy;
 };
 
 /* The texts are in the arena. */

@@ -39,7 +39,7 @@ struct runner {
     struct breaker breaker;
     struct splits splits;
     struct spread spread;
-    struct runner_misplaced misplaced;
+    struct runner_mishaps mishaps[RUNNER_MISHAPS];
     struct runner_reader reader;
     int64_t reader_logged_ms;
     struct why last_failure;
@@ -336,22 +336,26 @@ int64_t runner_withheld_at_ms(const struct runner *runner)
     return atomic_load(&runner->withheld_at_ms);
 }
 
-void runner_note_misplaced(struct runner *runner, int32_t count, int64_t now_ms)
+void runner_note_mishap(struct runner *runner, enum runner_mishap mishap,
+                        int32_t records, int64_t now_ms)
 {
+    struct runner_mishaps *all = &runner->mishaps[mishap];
+
     must(pthread_mutex_lock(&runner->lock) == 0);
-    runner->misplaced.count += count;
-    runner->misplaced.last_ms = MAX(runner->misplaced.last_ms, now_ms);
+    all->records += records;
+    all->last_ms = MAX(all->last_ms, now_ms);
     must(pthread_mutex_unlock(&runner->lock) == 0);
 }
 
-struct runner_misplaced runner_misplaced(struct runner *runner)
+struct runner_mishaps runner_mishaps(struct runner *runner,
+                                     enum runner_mishap mishap)
 {
-    struct runner_misplaced misplaced;
+    struct runner_mishaps all;
 
     must(pthread_mutex_lock(&runner->lock) == 0);
-    misplaced = runner->misplaced;
+    all = runner->mishaps[mishap];
     must(pthread_mutex_unlock(&runner->lock) == 0);
-    return misplaced;
+    return all;
 }
 
 void runner_note_reader(struct runner *runner, struct str client_id,

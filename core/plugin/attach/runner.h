@@ -92,16 +92,23 @@ bool runner_may_log(struct runner *runner, int64_t now_ms);
 int64_t runner_tries_at_ms(struct runner *runner);
 /* Any thread. When the running plugin last withheld a value; 0: never. */
 int64_t runner_withheld_at_ms(const struct runner *runner);
-/* The records that stayed in their client's partition after a failure. */
-struct runner_misplaced {
-    int64_t count;
+/* Records that a partitioner has not placed. */
+enum runner_mishap {
+    RUNNER_MISPLACED, /* they stayed in their client's partition */
+    RUNNER_LATE,      /* their batch was dropped after its request's timeout */
+    RUNNER_MISHAPS,
+};
+
+struct runner_mishaps {
+    int64_t records;
     int64_t last_ms; /* monotonic; 0: there are none */
 };
 
 /* Any thread. */
-void runner_note_misplaced(struct runner *runner, int32_t count,
-                           int64_t now_ms);
-struct runner_misplaced runner_misplaced(struct runner *runner);
+void runner_note_mishap(struct runner *runner, enum runner_mishap mishap,
+                        int32_t records, int64_t now_ms);
+struct runner_mishaps runner_mishaps(struct runner *runner,
+                                     enum runner_mishap mishap);
 
 /* The last client that was refused as a consumer, because `narrow` names it. */
 struct runner_reader {

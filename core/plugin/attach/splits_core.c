@@ -16,7 +16,9 @@ void splits_note(struct splits *splits, const struct splits_batch *batch)
     if (splits_are_old(splits, batch->now_ms)) {
         *splits = (struct splits){0};
     }
-    splits->batches++;
+    if (splits->batches++ == 0) {
+        splits->first_ms = batch->now_ms;
+    }
     splits->records += batch->records;
     splits->parts += batch->parts;
     splits->last_ms = MAX(splits->last_ms, batch->now_ms);
@@ -28,6 +30,10 @@ void splits_note(struct splits *splits, const struct splits_batch *batch)
 
 bool splits_are_costly(const struct splits *splits, int64_t now_ms)
 {
-    return splits->parts >= SPLITS_REPORT_PARTS &&
+    int64_t least = splits->is_narrow ? (splits->last_ms - splits->first_ms) *
+                                            SPLITS_NARROW_PARTS / 1000
+                                      : 0;
+
+    return splits->parts >= MAX(least, (int64_t)SPLITS_REPORT_PARTS) &&
            !splits_are_old(splits, now_ms);
 }

@@ -15,6 +15,7 @@ enum {
     /* ... that have fewer than so many records on average. */
     SPLITS_RECORDS_ENOUGH = 10,
     SPLITS_REPORT_PARTS = 1000, /* fewer parts of such batches cost nothing */
+    SPLITS_NARROW_PARTS = 1000, /* nor do fewer in a second, with `narrow` */
     SPLITS_FORGET_MS = 300000,  /* after the last such batch */
     SPLITS_TEXT_BYTES = 64,
 };
@@ -38,6 +39,7 @@ struct splits {
     int64_t batches;
     int64_t records;
     int64_t parts;
+    int64_t first_ms;
     int64_t last_ms; /* of the last batch, from here on */
     enum splits_hash hash;
     bool is_narrow;

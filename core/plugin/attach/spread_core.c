@@ -46,11 +46,12 @@ static struct spread_sender *spread_find(struct spread *spread,
     return oldest;
 }
 
-/* Returns whether the sender evidently chooses its lanes by a hash. */
-static bool spread_note_keys(struct spread_sender *sender,
-                             const struct spread_batch *batch)
+/* Returns the hash by which the sender evidently chooses its lanes. */
+static enum splits_hash spread_note_keys(struct spread_sender *sender,
+                                         const struct spread_batch *batch)
 {
-    bool is_hashed = false;
+    static const enum splits_hash hashes[] = {SPLITS_MURMUR2, SPLITS_CRC32};
+    enum splits_hash found = SPLITS_NO_HASH;
 
     for (size_t i = 0; i < SPREAD_HASHES; i++) {
         int count = 0;
@@ -61,43 +62,74 @@ static bool spread_note_keys(struct spread_sender *sender,
         for (uint64_t bits = sender->keys[i]; bits != 0; bits &= bits - 1) {
             count++;
         }
-        is_hashed |= count >= SPREAD_KEYS_MIN;
+        found = count >= SPREAD_KEYS_MIN ? hashes[i] : found;
     }
-    return is_hashed;
+    return found;
+}
+
+static void spread_name(struct spread_client *client,
+                        const struct spread_batch *batch, enum splits_hash hash)
+{
+    client->last_ms = batch->now_ms;
+    client->hash = hash;
+    str_copy(batch->client_id, client->id, sizeof(client->id));
+    str_copy(batch->software, client->software, sizeof(client->software));
 }
 
 void spread_note(struct spread *spread, const struct spread_batch *batch)
 {
     struct spread_sender *sender = spread_find(spread, batch);
+    enum splits_hash hash;
     bool uses_lanes;
-    bool is_by_key;
 
-    spread->has_read_record |= batch->has_read_record;
     if (sender == NULL) {
         return;
     }
-    uses_lanes = spread_note_keys(sender, batch) || sender->lane != batch->lane;
+    hash = spread_note_keys(sender, batch);
+    uses_lanes = hash != SPLITS_NO_HASH || sender->lane != batch->lane;
     sender->steady_left =
         uses_lanes ? SPREAD_STEADY_BATCHES : MAX(sender->steady_left - 1, 0);
+    sender->producer_id = batch->producer_id;
+    sender->client = batch->client_id.len == 0 ? 0 : murmur2(batch->client_id);
     sender->lane = batch->lane;
     sender->last_ms = batch->now_ms;
     sender->fills_batches |= batch->records > 1;
+    sender->has_read_record |= batch->has_read_record;
     sender->has_several_homes |=
         batch->has_several_homes || sender->home != batch->home;
-    spread->is_spread = sender->steady_left > 0;
     /* Without the record, only the key can give one sender several homes. */
-    is_by_key = batch->is_by_key ||
-                (!spread->has_read_record && sender->has_several_homes);
-    if (uses_lanes && sender->fills_batches && !is_by_key) {
-        spread->disorder_ms = batch->now_ms;
-        str_copy(batch->client_id, spread->client_id,
-                 sizeof(spread->client_id));
-        str_copy(batch->software, spread->software, sizeof(spread->software));
+    sender->needs_one_lane =
+        sender->fills_batches && !batch->is_by_key &&
+        (sender->has_read_record || !sender->has_several_homes);
+    spread->is_spread = sender->steady_left > 0;
+    if (sender->needs_one_lane && uses_lanes) {
+        spread_name(&spread->disordered, batch, hash);
+    } else if (sender->needs_one_lane && batch->producer_id >= 0) {
+        spread_name(&spread->suspect, batch, hash);
+        spread->suspect_client = sender->client;
     }
 }
 
-bool spread_has_disorder(const struct spread *spread, int64_t now_ms)
+bool spread_is_recent(const struct spread_client *client, int64_t now_ms)
 {
-    return spread->disorder_ms != 0 &&
-           now_ms - spread->disorder_ms < SPLITS_FORGET_MS;
+    return client->last_ms != 0 && now_ms - client->last_ms < SPLITS_FORGET_MS;
+}
+
+struct str spread_list_suspects(const struct spread *spread, int64_t now_ms,
+                                struct arena *arena)
+{
+    struct str list = STR_LIT("");
+
+    for (size_t i = 0; i < SPREAD_SENDERS; i++) {
+        const struct spread_sender *at = &spread->senders[i];
+
+        if (at->needs_one_lane && at->producer_id >= 0 &&
+            at->client == spread->suspect_client &&
+            now_ms - at->last_ms < SPLITS_FORGET_MS) {
+            list = arena_printf(arena, "%s%s[%lld,%d]", list.ptr,
+                                list.len > 0 ? "," : "",
+                                (long long)at->producer_id, (int)at->lane);
+        }
+    }
+    return arena_printf(arena, "[%s]", list.ptr);
 }

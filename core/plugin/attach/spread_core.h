@@ -4,12 +4,14 @@
  * The broker stores one batch after the other. So if a producer fills batches
  * for two lanes at once, its records reach their homes out of order. A broker
  * sees only the lanes that it leads, and takes two things as proof of several:
- * a connection changes its lane, or many of its keys hash to its lane.
+ * a connection changes its lane, or many of its keys hash to its lane. Without
+ * proof it has a suspect, and `doctor` compares the suspects of all brokers.
  *
  * Pure. One thread at a time. */
 #ifndef ATTACH_SPREAD_CORE_H
 #define ATTACH_SPREAD_CORE_H
 
+#include "base/arena.h"
 #include "plugin/attach/splits_core.h"
 
 enum {
@@ -27,7 +29,8 @@ struct spread_keys {
 
 /* A batch in which records have moved. */
 struct spread_batch {
-    uint64_t sender; /* stands for the connection; not 0 */
+    uint64_t sender;     /* stands for the connection; not 0 */
+    int64_t producer_id; /* -1: none */
     int32_t lane;
     int32_t records;
     int32_t home; /* of its first record */
@@ -43,31 +46,44 @@ struct spread_batch {
 struct spread_sender {
     uint64_t id;
     uint64_t keys[SPREAD_HASHES]; /* since the last key of another lane */
+    int64_t producer_id;
     int64_t last_ms;
+    uint32_t client; /* a hash of its client id */
     int32_t lane;
     int32_t home;
     int32_t steady_left; /* batches until its last change of lane is old */
     bool has_several_homes;
-    bool fills_batches; /* it does not wait for each record's answer */
+    bool has_read_record;
+    bool fills_batches;  /* it does not wait for each record's answer */
+    bool needs_one_lane; /* with several, it would lose its order */
+};
+
+struct spread_client {
+    int64_t last_ms;       /* 0: there is none */
+    enum splits_hash hash; /* by which it chooses its lanes, if that is known */
+    char id[SPLITS_TEXT_BYTES];
+    char software[SPLITS_TEXT_BYTES];
 };
 
 /* Zero is valid. */
 struct spread {
     struct spread_sender senders[SPREAD_SENDERS];
     bool is_spread; /* the latest of these senders uses several lanes */
-    bool has_read_record;
-    /* The latest producer whose order is lost. */
-    int64_t disorder_ms; /* 0: there is none */
-    char client_id[SPLITS_TEXT_BYTES];
-    char software[SPLITS_TEXT_BYTES];
+    struct spread_client disordered; /* the latest one that loses its order */
+    struct spread_client suspect;    /* likewise, if it has another lane */
+    uint32_t suspect_client;
 };
 
 /* Adds a key of the batch to its `keys`. */
 void spread_add_key(struct spread_batch *batch, struct str key,
                     int32_t partitions);
 void spread_note(struct spread *spread, const struct spread_batch *batch);
-/* Whether a producer has recently lost its order. A plugin that places by the
- * key alone keeps each key's order, and does not count. */
-bool spread_has_disorder(const struct spread *spread, int64_t now_ms);
+/* Whether the client's last such batch is recent. A plugin that places by the
+ * key alone keeps each key's order, and so notes no client. */
+bool spread_is_recent(const struct spread_client *client, int64_t now_ms);
+/* The idempotent producers with the suspect's client id, as a JSON array of
+ * pairs of producer id and lane. */
+struct str spread_list_suspects(const struct spread *spread, int64_t now_ms,
+                                struct arena *arena);
 
 #endif

@@ -221,7 +221,7 @@ struct plugin_batch {
      */
     bool is_strict;
     bool has_read_lane;   /* out: the script read record.partition */
-    bool has_read_record; /* out: it read any part of `record` */
+    bool has_read_record; /* out: it has learned more than the keys */
     int32_t zero_indexes; /* out: records for which the script read them */
     struct message_store store; /* for the reasons; set its arena */
     int32_t *homes; /* out: for each record a partition or a PLUGIN_ result */
@@ -252,7 +252,9 @@ enum plugin_turn {
 enum plugin_turn plugin_partition_turn(struct plugin *plugin,
                                        struct plugin_batch *batch,
                                        struct why *why);
-/* Fails the records that have no result yet. */
+/* Whether the script still owes an answer for some record. */
+bool plugin_partition_has_rest(struct plugin_batch *batch);
+/* Fails those records. */
 void plugin_partition_fail_rest(struct plugin_batch *batch, struct str reason);
 /* All turns in a row, for trials. After PLUGIN_OVERRUNS_MAX records that exceed
  * a limit, the rest fails. */

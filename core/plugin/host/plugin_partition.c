@@ -219,7 +219,7 @@ static void plugin_push_lists(lua_State *lua, struct plugin_run *run)
 
 /* Moves to the next record that the script is asked about, unless it still owes
  * the answer for the current one. */
-static bool plugin_next_record(struct plugin_batch *batch)
+bool plugin_partition_has_rest(struct plugin_batch *batch)
 {
     struct plugin_progress *at = &batch->progress;
 
@@ -268,7 +268,8 @@ static int plugin_run_records(lua_State *lua)
     plugin_push_hook(plugin, PLUGIN_PARTITION);
     plugin_push_lists(lua, run);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, plugin->record_ref);
-    while (plugin_next_record(batch) && plugin->loop->used_ns < turn_ns) {
+    while (plugin_partition_has_rest(batch) &&
+           plugin->loop->used_ns < turn_ns) {
         run->has_reached_record = true;
         plugin_show_record(plugin, batch);
         lua_pushvalue(lua, HOOK);
@@ -339,7 +340,7 @@ enum plugin_turn plugin_partition_turn(struct plugin *plugin,
                                .header = batch->header};
     bool has_overrun;
 
-    if (!plugin_next_record(batch)) {
+    if (!plugin_partition_has_rest(batch)) {
         return PLUGIN_TURN_DONE;
     }
     *plugin->record =
@@ -358,12 +359,13 @@ enum plugin_turn plugin_partition_turn(struct plugin *plugin,
     if (has_overrun) {
         plugin_take_overrun(plugin, batch, str_of(loop.why.text));
     }
-    return plugin_next_record(batch) ? PLUGIN_TURN_MORE : PLUGIN_TURN_DONE;
+    return plugin_partition_has_rest(batch) ? PLUGIN_TURN_MORE
+                                            : PLUGIN_TURN_DONE;
 }
 
 void plugin_partition_fail_rest(struct plugin_batch *batch, struct str reason)
 {
-    while (plugin_next_record(batch)) {
+    while (plugin_partition_has_rest(batch)) {
         plugin_fail_pending(batch, reason);
     }
 }

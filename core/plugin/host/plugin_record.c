@@ -68,7 +68,6 @@ static const char plugin_record_name[] = "record";
 static struct plugin_record *plugin_record_present(lua_State *lua,
                                                    struct plugin_record *it)
 {
-    it->was_read = true;
     if (!it->is_there) {
         luaL_error(lua, "the record is gone: it can be read only during the "
                         "call that it was given to");
@@ -85,6 +84,7 @@ static struct plugin_record *plugin_record_check(lua_State *lua)
     /* A state has one record. Its address is much cheaper to check than its
      * metatable. */
     luaL_argexpected(lua, lua_touserdata(lua, 1) == it, 1, plugin_record_name);
+    it->was_read = true;
     return plugin_record_present(lua, it);
 }
 
@@ -247,6 +247,7 @@ static int plugin_record_index(lua_State *lua)
         plugin_record_warn(lua);
         lua_pushnil(lua);
     } else if (lua_isinteger(lua, -1)) {
+        it->was_read |= lua_tointeger(lua, -1) != FIELD_KEY;
         plugin_push_field(lua, it, (enum plugin_field)lua_tointeger(lua, -1));
     }
     return 1;
@@ -354,15 +355,32 @@ static int plugin_record_opaque_depth(lua_State *lua, struct str value)
     return depth;
 }
 
+/* Whether the value at the top, as text, is the record's key. */
+static bool plugin_record_is_key(lua_State *lua, struct str key)
+{
+    int64_t number;
+
+    return lua_isinteger(lua, -1)
+               ? str_to_i64(key, &number) && number == lua_tointeger(lua, -1)
+               : lua_type(lua, -1) == LUA_TSTRING &&
+                     str_eq(tm_check_str(lua, -1), key);
+}
+
 static int plugin_record_json(lua_State *lua)
 {
+    struct plugin_record *it =
+        container_of(vm_of(lua), struct plugin, vm)->record;
+    bool was_read = it->was_read;
     struct str plain = plugin_record_plain_value(lua);
     struct str value =
         tm_schema_read(lua, plain, plugin_record_opaque_depth(lua, plain));
+    int count = plugin_record_refuse_binary(lua, value)
+                    ? 2
+                    : plugin_record_json_of(lua, tm_json_payload(lua, value));
 
-    return plugin_record_refuse_binary(lua, value)
-               ? 2
-               : plugin_record_json_of(lua, tm_json_payload(lua, value));
+    it->was_read =
+        was_read || count != 1 || !plugin_record_is_key(lua, it->record.key);
+    return count;
 }
 
 /* record:json_text(): the value as JSON text, or nil and a reason. */

@@ -20,7 +20,7 @@ struct plugin_record {
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */
     bool is_there;
-    bool was_read;
+    bool was_read; /* the script has learned more than the key from it */
     bool was_partition_read;
 };
 

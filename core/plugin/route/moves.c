@@ -3,7 +3,6 @@
 
 #include "base/checksum.h"
 #include "base/murmur2.h"
-#include "wire/own_clients.h"
 
 /* The first records of a batch tell how the plugin and the client hash. */
 enum { MOVES_SAMPLE_RECORDS = 32 };
@@ -65,6 +64,7 @@ static struct spread_batch moves_describe(const struct runner *runner,
     const struct plugin_program *program = runner_program(runner);
     struct spread_batch batch = {
         .sender = ask->sender,
+        .producer_id = ask->header->producer_id,
         .lane = ask->lane,
         .records = ask->header->record_count,
         .home = ask->homes[0],
@@ -91,9 +91,6 @@ void moves_note(struct runner *runner, const struct partitioner_ask *ask)
 {
     struct splits_batch split = moves_count_parts(ask);
     bool is_bad = splits_is_bad(split.records, split.parts);
-    /* `narrow` never names our own tools, so the advice would not help them. */
-    bool has_remedy =
-        !split.is_narrow && !str_eq(ask->software, STR_LIT(OWN_CLIENT_CLI));
     struct spread_batch batch;
 
     if (split.parts > 1) {
@@ -107,9 +104,9 @@ void moves_note(struct runner *runner, const struct partitioner_ask *ask)
     if (is_bad) {
         split.hash = moves_find_hash(ask);
     }
-    if (has_remedy) {
+    if (!split.is_narrow) {
         batch = moves_describe(runner, ask, split.parts);
     }
-    runner_note_moves(runner, has_remedy ? &batch : NULL,
+    runner_note_moves(runner, split.is_narrow ? NULL : &batch,
                       is_bad ? &split : NULL);
 }

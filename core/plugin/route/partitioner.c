@@ -41,9 +41,8 @@ static void partitioner_settle_failures(struct runner *runner,
             kept += ask->homes[i] == PLUGIN_KEEP;
         }
     }
-    if (kept > 0 && partitioner->mode == ATTACHMENT_LIVE &&
-        ask->batch.rejections == 0) {
-        runner_note_misplaced(runner, kept, ask->now_ms);
+    if (kept > 0 && ask->batch.rejections == 0) {
+        runner_note_mishap(runner, RUNNER_MISPLACED, kept, ask->now_ms);
     }
 }
 
@@ -180,12 +179,11 @@ static void partitioner_leave(struct runner *runner, struct runner_call *call,
     runner_add(runner, RUNNER_ZERO_INDEX, batch->zero_indexes);
 }
 
-/* The verdict on a batch after its last turn. unasked: the records for which
- * the script could not be asked, which have failed for that reason. */
+/* The verdict on a batch after its last turn. is_absent: the script could not
+ * be asked, and the remaining records have failed for that reason. */
 static enum partitioner_verdict partitioner_judge(struct runner *runner,
                                                   struct partitioner_ask *ask,
-                                                  int32_t unasked,
-                                                  const struct why *absence)
+                                                  bool is_absent)
 {
     const struct attachment *partitioner = runner_attachment(runner);
     struct plugin_batch *batch = &ask->batch;
@@ -193,12 +191,7 @@ static enum partitioner_verdict partitioner_judge(struct runner *runner,
     ask->reasons = batch->reasons;
     ask->failed_record = batch->failed_record;
     ask->reason = batch->why;
-    if (unasked > 0 && partitioner->mode == ATTACHMENT_LIVE &&
-        partitioner->on_error == ATTACHMENT_KEEP) {
-        ask->reason = *absence;
-        return PARTITIONER_WAITS;
-    }
-    if (!partitioner_refuses(partitioner, ask, unasked > 0)) {
+    if (!partitioner_refuses(partitioner, ask, is_absent)) {
         return partitioner_settle(runner, ask, batch);
     }
     if (partitioner->on_error != ATTACHMENT_REJECT) {
@@ -206,6 +199,23 @@ static enum partitioner_verdict partitioner_judge(struct runner *runner,
                        "a compacted topic cannot store the key elsewhere");
     }
     return PARTITIONER_FAILS;
+}
+
+/* Clients retry without showing the reason, so the log has it. */
+static enum partitioner_verdict partitioner_delay(struct runner *runner,
+                                                  struct partitioner_ask *ask,
+                                                  const char *reason)
+{
+    (void)why_set(&ask->reason, ERR_LIMIT, "%s", reason);
+    if (runner_attachment(runner)->mode == ATTACHMENT_LIVE &&
+        runner_may_log(runner, ask->now_ms)) {
+        trace(TRACE_WARN,
+              "%s: client \"%.*s\" must repeat a batch that the partitioner %s "
+              "cannot place now: %s",
+              runner_subject(runner).ptr, STR_ARG(ask->context->client_id),
+              runner_attachment(runner)->plugin.ptr, reason);
+    }
+    return PARTITIONER_WAITS;
 }
 
 /* Runs the script for one turn. A batch that is refused anyway, or that nobody
@@ -226,27 +236,31 @@ static enum partitioner_verdict partitioner_run(struct runner *runner,
     enum plugin_turn turn = state == NULL
                                 ? PLUGIN_TURN_STUCK
                                 : plugin_partition_turn(state, batch, &absence);
-    int32_t unasked = 0;
+    bool is_absent = turn == PLUGIN_TURN_STUCK;
 
-    if (turn == PLUGIN_TURN_STUCK) {
-        unasked = -batch->failures;
+    if (is_absent && partitioner->mode == ATTACHMENT_LIVE &&
+        partitioner->on_error == ATTACHMENT_KEEP &&
+        plugin_partition_has_rest(batch)) {
+        partitioner_leave(runner, &call, batch);
+        return partitioner_delay(runner, ask, absence.text);
+    }
+    if (is_absent) {
         plugin_partition_fail_rest(batch, str_of(absence.text));
-        unasked += batch->failures;
     }
-    if (turn == PLUGIN_TURN_MORE &&
-        !partitioner_refuses(partitioner, ask, false)) {
-        if (ask->is_late) {
-            partitioner_leave(runner, &call, batch);
-            (void)why_set(&ask->reason, ERR_LIMIT,
-                          "it was too slow for the request's timeout");
-            return PARTITIONER_WAITS;
-        }
-        call.is_partial = true;
-        runner_leave(runner, &call);
-        return PARTITIONER_GOES_ON;
+    if (turn != PLUGIN_TURN_MORE ||
+        partitioner_refuses(partitioner, ask, false)) {
+        partitioner_leave(runner, &call, batch);
+        return partitioner_judge(runner, ask, is_absent);
     }
-    partitioner_leave(runner, &call, batch);
-    return partitioner_judge(runner, ask, unasked, &absence);
+    if (ask->is_late) {
+        partitioner_leave(runner, &call, batch);
+        runner_note_mishap(runner, RUNNER_LATE, call.records, ask->now_ms);
+        return partitioner_delay(runner, ask,
+                                 "it was too slow for the request's timeout");
+    }
+    call.is_partial = true;
+    runner_leave(runner, &call);
+    return PARTITIONER_GOES_ON;
 }
 
 /* Counts keyed records that Java's clients would have sent elsewhere. */

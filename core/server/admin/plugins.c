@@ -358,7 +358,9 @@ static void plugins_settle(struct admin_call *call)
 }
 
 /* Writes "advice" and "remedy", which are null unless batches split badly or
- * lose their order, and two facts about the clients' choice of partitions. */
+ * lose their order, and facts about the clients' choice of partitions.
+ * "if_spread" holds if another broker has one of its producers in another lane.
+ */
 static void plugins_advise(struct admin_call *call, struct json *row,
                            struct runner *runner)
 {
@@ -375,6 +377,13 @@ static void plugins_advise(struct admin_call *call, struct json *row,
              JSON_TEXT("remedy", advice.remedy),
              JSON_IF(advice.is_spread, JSON_BOOL("spread", true)),
              JSON_IF(uses_choice, JSON_BOOL("uses_client_choice", true)));
+    if (!str_is_null(advice.suspects) &&
+        controller_state(call->options->controller)->brokers->count > 1) {
+        JSON_ADD(row,
+                 JSON_OBJECT("if_spread", JSON_RAW("lanes", advice.suspects),
+                             JSON_TEXT("advice", advice.suspect_problem),
+                             JSON_TEXT("remedy", advice.suspect_remedy)));
+    }
 }
 
 /* A commit counts as a batch. */

@@ -39,29 +39,54 @@ static void problems_check_withheld(struct problems *problems,
     problems_add(problems, &problem);
 }
 
-static void problems_check_misplaced(struct problems *problems,
-                                     struct runner *runner)
+static const struct {
+    const char *cause;
+    const char *verb;
+    const char *effect;
+    const char *remedy;
+} problems_mishaps[RUNNER_MISHAPS] = {
+    [RUNNER_MISPLACED] =
+        {"misplaced", "has failed",
+         "on_error leaves such records in the partition that their client "
+         "chose",
+         "`tidemark plugin errors` shows why; correct the plugin, let it "
+         "return "
+         "nil for such records, or give it on_error = \"dead_letter\", and run "
+         "`tidemark apply`; if it only needs more time, raise "
+         "limits.plugin_time_factor"},
+    [RUNNER_LATE] =
+        {"slow", "was too slow",
+         "their requests timed out, so they were not stored, and each retry "
+         "starts again",
+         "make the plugin faster, as `tidemark plugin bench` measures it; or "
+         "give the producer idempotence, smaller batches or a longer "
+         "request.timeout.ms"},
+};
+
+static void problems_check_mishap(struct problems *problems,
+                                  struct runner *runner,
+                                  enum runner_mishap mishap)
 {
     struct controller *controller = problems->options->controller;
     int64_t now_ms = env_now_ms(loop_env(controller_loop(controller)));
-    struct runner_misplaced misplaced = runner_misplaced(runner);
-    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "misplaced"};
+    struct runner_mishaps found = runner_mishaps(runner, mishap);
+    struct problem problem = {.kind = PROBLEM_PLUGIN,
+                              .cause = problems_mishaps[mishap].cause,
+                              .remedy =
+                                  str_of(problems_mishaps[mishap].remedy)};
 
-    if (misplaced.count == 0 || now_ms - misplaced.last_ms > PROBLEMS_HOUR_MS) {
+    if (found.records == 0 || now_ms - found.last_ms > PROBLEMS_HOUR_MS ||
+        runner_attachment(runner)->mode != ATTACHMENT_LIVE) {
         return;
     }
     problem.text = arena_printf(
         problems->arena,
-        "topic \"%s\": the partitioner %s has failed for %lld record%s on "
-        "broker %d, most recently in the last hour; on_error leaves such "
-        "records in the partition that their client chose",
+        "topic \"%s\": the partitioner %s %s for %lld record%s on broker %d, "
+        "most recently in the last hour; %s",
         runner_subject(runner).ptr, runner_attachment(runner)->plugin.ptr,
-        (long long)misplaced.count, misplaced.count == 1 ? "" : "s",
-        controller_node_id(controller));
-    problem.remedy = STR_LIT(
-        "`tidemark plugin errors` shows why; correct the plugin, or let "
-        "it return nil for such records, or give it on_error = "
-        "\"dead_letter\"; then run `tidemark apply`");
+        problems_mishaps[mishap].verb, (long long)found.records,
+        found.records == 1 ? "" : "s", controller_node_id(controller),
+        problems_mishaps[mishap].effect);
     problems_add(problems, &problem);
 }
 
@@ -106,7 +131,8 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     problems_check_reader(problems, runner);
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
         problems_check_withheld(problems, runner);
-        problems_check_misplaced(problems, runner);
+        problems_check_mishap(problems, runner, RUNNER_MISPLACED);
+        problems_check_mishap(problems, runner, RUNNER_LATE);
         return;
     }
     name = arena_printf(problems->arena, "%s \"%s\": the %s %s",

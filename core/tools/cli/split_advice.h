@@ -15,9 +15,18 @@ struct split_advice {
     int32_t others; /* further brokers */
 };
 
+/* The one lane in which a broker has seen a producer. */
+struct split_lane {
+    struct split_lane *next;
+    struct str topic;
+    int64_t producer_id;
+    int64_t index;
+};
+
 /* Zero is valid. */
 struct split_advices {
     struct split_advice *first;
+    struct split_lane *lanes;
 };
 
 /* Adds the row's advice to the list, if it has any. */

@@ -220,8 +220,9 @@ static struct str history_options_cell(struct stored_plugin *stored,
         struct str value = attachment_spec_get(&after, at);
 
         if (!str_eq(value, attachment_spec_get(&before, at))) {
-            text = arena_printf(&stored->arena, "%.*s %s=%.*s", STR_ARG(text),
-                                at->name, STR_ARG(value));
+            text = arena_printf(
+                &stored->arena, "%.*s %s=%.*s", STR_ARG(text), at->name,
+                STR_ARG(str_is_null(value) ? STR_LIT("none") : value));
         }
     }
     return text;

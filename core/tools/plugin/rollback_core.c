@@ -35,6 +35,19 @@ rollback_pick(const struct rollback_wish *wish, const struct attachment *now,
                : NULL;
 }
 
+/* `narrow` cannot change while its producers run, and must not hold up the way
+ * back to an older script. So only a change of nothing else is undone. */
+static void rollback_keep_narrow(const struct attachment *now,
+                                 struct attachment *target)
+{
+    struct attachment kept = *target;
+
+    kept.narrow = now->narrow;
+    if (kept.mode == ATTACHMENT_LIVE && !attachment_is_same(&kept, now)) {
+        *target = kept;
+    }
+}
+
 bool rollback_choose(const struct rollback_wish *wish, struct str topic,
                      const struct attachment *now,
                      const struct db_plugin_change *changes,
@@ -55,6 +68,7 @@ bool rollback_choose(const struct rollback_wish *wish, struct str topic,
         if (found != NULL) {
             out->attachment = *found;
             out->attachment.queue = now->queue;
+            rollback_keep_narrow(now, &out->attachment);
             return !str_is_null(found->plugin); /* a rollback never detaches */
         }
     }

@@ -83,6 +83,24 @@ def test_the_order_holds_through_a_rolling_restart_and_a_kill(new_cluster):
                                  if copy.value.startswith(shop.name.encode()))
 
 
+@pytest.mark.parametrize("lanes,is_advised", (([0, 1, 2], True), ([1], False)))
+def test_doctor_compares_the_lanes_of_all_brokers(new_cluster, lanes,
+                                                  is_advised):
+    """Each broker leads one lane, and the records have no keys."""
+    cluster = new_cluster(3, CONFIG % (3, ""))
+    (cluster.plugins / "by-customer.lua").write_text(BY_CUSTOMER)
+    cluster.start().wait_in_sync("orders", copies=3)
+    until("each broker leads a partition", lambda: len(
+        {cluster.leader("orders", index).id for index in range(3)}) == 3)
+    with cluster[1].connect() as connection:
+        producer = calls.producer_id(connection)
+    for lane in lanes:
+        cluster.produce("orders", [b"0", b"1", b"2"], lane,
+                        producer=(producer, 0, 0))
+    told = cluster[1].cli("doctor", "--server", cluster[1].bootstrap).stdout
+    assert ("arrive out of order" in told) == is_advised, told
+
+
 @pytest.mark.parametrize("how", ("apply", "reload"))
 def test_a_client_of_another_broker_holds_a_change_back(new_cluster, how):
     refusal = 'narrow would change for the connected client "shop-1"'

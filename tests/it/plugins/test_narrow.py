@@ -107,6 +107,34 @@ def test_order_is_advised_only_where_a_key_loses_it(
                              for row in findings(served, topic))
 
 
+def test_a_field_that_equals_the_key_gets_no_advice(served, topic):
+    declare(served, topic, '"by-customer"')
+    ledger = carts.by_customer(topic, PARTITIONS)
+    send_confluent(served.broker.bootstrap, topic, pairs([
+        ledger.add("p", b"c%d" % (n % 500), subject=n % 500,
+                   value=b'{"customer":{"id":"c%d"},"n":%d}' % (n % 500, n))
+        for n in range(3000)]))
+    ledger.assert_exact(printed(served.consume(topic)))
+    assert not findings(served, topic)
+
+
+def test_the_advice_keeps_the_hash_of_the_client(served, topic):
+    declare(served, topic, '"by-customer"')
+    events = carts.events(carts.by_customer(topic, PARTITIONS), "p", 3000)
+    send_confluent(served.broker.bootstrap, topic, [
+        event for event in events if java_partition(event[0], PARTITIONS) == 2
+    ], partitioner="murmur2_random")
+    assert 'hash = "murmur2" }' in findings(served, topic)[0]["remedy"]
+
+
+def test_the_command_line_gets_advice_of_its_own(served, topic):
+    declare(served, topic)
+    events = carts.events(carts.by_customer(topic, PARTITIONS), "p", 300)
+    served.run("produce", topic, "--keys", "=", data="".join(
+        f"{key.decode()}={value.decode()}\n" for key, value in events))
+    assert "with --partition 0" in findings(served, topic)[0]["remedy"]
+
+
 def test_keys_that_hash_to_one_lane_prove_that_there_are_others(served, topic):
     """So a broker that leads only one of the lanes gives the advice too."""
     declare(served, topic, '"by-customer"')
@@ -288,6 +316,19 @@ def test_other_changes_do_not_wait_for_a_connected_client(served, topic):
         declare(served, topic, '{ "leaves", narrow = { client_ids = '
                 '{ "shop*", "till" } } }')
         assert listed(raw, topic) == 1
+
+
+def test_a_rollback_of_the_script_keeps_narrow(tmp_path):
+    with serving(tmp_path, {"p": "return function() return 1 end"}) as served:
+        declare(served, "t", '"p"')
+        served.plugin("p", "return function() return 2 end")
+        declare(served, "t", f'{{ "p", {NARROW} }}')
+        with connect(served, "shop") as raw:
+            assert listed(raw, "t") == 1
+            served.run("plugin", "rollback", "p", "--yes")
+            calls.append(raw, "t", batch([b"v"]))
+            assert listed(raw, "t") == 1
+        assert [row["partition"] for row in served.consume("t")] == [1]
 
 
 @pytest.mark.parametrize("settings,message", (

@@ -171,6 +171,7 @@ def test_a_batch_that_its_plain_producer_has_given_up_is_not_stored(
     assert part["ErrorCode"] == NOT_LEADER
     assert "too slow for the request's timeout" in part["ErrorMessage"]
     assert served.consume(topic) == []
+    assert "was too slow for 50000 records" in findings(served, topic)[0]["text"]
 
 
 def test_a_rejected_batch_gets_no_further_turns(served, topic):
@@ -211,6 +212,7 @@ def test_producers_wait_while_the_plugin_is_not_loaded(tmp_path):
                     (send_python, {"batch_size": 2000}))]
             until(lambda: stats(served, "keep")["batches"] > 20)
             assert served.consume("keep") == []
+            assert stats(served, "keep")["failed"] == 0
             secret.write_text("k")
             served.run("apply", "--yes")
             for one in sending:

@@ -143,14 +143,6 @@ def test_narrow_is_advised_until_producers_name_one_partition(
     assert not advises_narrow(served, "spread")
 
 
-def test_a_narrow_producer_with_small_batches_gets_its_batch_size(
-        served: Serving) -> None:
-    declare(served, "small",
-            '{ "murmur2", narrow = { client_ids = { "shop" } } }')
-    produce(served, "small")
-    assert stats(served, "small")["remedy"].startswith("raise linger.ms")
-
-
 @pytest.mark.parametrize("topic,partitioner", [
     ("leaves", '"leaves-one"'), ("reads", '"reads-partition"'),
     ("keyed", '{ "by-value", apply_to = "keyed" }'),

@@ -71,6 +71,20 @@ static void advice_needs_enough_recent_parts(void **state)
     assert_false(has_advice(&splits, 5 + SPLITS_FORGET_MS));
 }
 
+static void a_slow_narrow_producer_gets_no_advice(void **state)
+{
+    for (int64_t step_ms = 10; step_ms <= 100; step_ms *= 10) {
+        struct splits splits = {0};
+
+        for (int64_t i = 0; i < 100; i++) {
+            note(&splits, 1,
+                 (struct splits_batch){.is_narrow = true,
+                                       .now_ms = i * step_ms});
+        }
+        assert_int_equal(has_advice(&splits, 100 * step_ms), step_ms == 10);
+    }
+}
+
 static void the_remedy_fits_the_client_and_the_hash(void **state)
 {
     static const struct {
@@ -179,6 +193,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_many_small_parts_are_bad),
         cmocka_unit_test(advice_needs_enough_recent_parts),
+        cmocka_unit_test(a_slow_narrow_producer_gets_no_advice),
         cmocka_unit_test(the_remedy_fits_the_client_and_the_hash),
         cmocka_unit_test(producers_with_a_partition_each_do_not_spread),
         cmocka_unit_test(lost_order_gets_a_new_client_id_and_the_batch_size),
