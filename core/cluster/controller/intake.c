@@ -61,6 +61,11 @@ static struct intake_subject intake_subject(const struct command *command)
         return (struct intake_subject){command->attach_plugin.topic_id,
                                        command->type};
     }
+    if (command->type == COMMAND_ADD_PARTITIONS &&
+        command->add_partitions.partitioner.len > 0) {
+        return (struct intake_subject){command->add_partitions.topic_id,
+                                       COMMAND_ATTACH_PLUGIN};
+    }
     if (command->type == COMMAND_SET_LINEUP) {
         return (struct intake_subject){
             intake_name_id(command->set_lineup.topic), command->type};

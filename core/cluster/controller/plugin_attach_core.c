@@ -28,8 +28,9 @@ enum err plugin_attach_allows(struct str name,
         plugin_attach_ends_with(name, STR_LIT("-repartition"))) {
         return why_set(why, ERR_INVALID_CONFIG,
                        "topic \"%.*s\" belongs to Kafka Streams, which looks "
-                       "for each record in the partition that it chose; attach "
-                       "the plugin to a topic that the application reads",
+                       "for each record in the partition that it chose: remove "
+                       "the partitioner, and choose partitions in the "
+                       "application, with repartition()",
                        STR_ARG(name));
     }
     if (name.len > TOPIC_LANES_OF_BYTES_MAX) {
@@ -93,6 +94,15 @@ void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
     for (size_t i = 0; i < sizeof(digest); i++) {
         snprintf(&sha256[2 * i], 3, "%02x", digest[i]);
     }
+}
+
+int32_t plugin_attach_generation(const struct attachment_spec *spec,
+                                 const struct plugin_sources *stored)
+{
+    return str_is_null(spec->plugin)
+               ? 0
+               : plugin_sources_match(stored, spec->plugin, spec->files,
+                                      spec->files_count);
 }
 
 struct command plugin_attach_source_command(const struct attachment_spec *spec,

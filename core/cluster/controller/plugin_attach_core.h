@@ -29,6 +29,10 @@ MUST_USE enum err plugin_attach_allows_item(struct str topic, int32_t flags,
 void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
                           char sha256[PLUGIN_ATTACH_DIGEST_BYTES]);
 
+/* The stored generation that has the spec's files; 0: there is none, or the
+ * spec has no plugin. */
+int32_t plugin_attach_generation(const struct attachment_spec *spec,
+                                 const struct plugin_sources *stored);
 /* The put_plugin that stores the spec's files as the next generation. */
 struct command plugin_attach_source_command(const struct attachment_spec *spec,
                                             const struct plugin_sources *stored,

@@ -269,16 +269,18 @@ static enum err topic_create_partitioner(struct topic_create *create,
     const struct attachment_spec *spec = &create->spec->partitioner;
     struct arena *arena = &create->change.arena;
     int32_t level = state->schema_version;
-    int32_t generation = plugin_sources_match(state->plugins, spec->plugin,
-                                              spec->files, spec->files_count);
+    bool detaches = str_is_null(spec->plugin);
+    int32_t generation = plugin_attach_generation(spec, state->plugins);
     struct command part = plugin_attach_command(
         spec, generation, create->topic_id, create->at_ms);
-    enum err err = plugin_attach_allows(command->name, &create->settings,
-                                        spec->is_by_key, why);
+    enum err err = detaches
+                       ? ERR_NONE
+                       : plugin_attach_allows(command->name, &create->settings,
+                                              spec->is_by_key, why);
 
     err =
         err ? err : command_encode(&part, level, arena, &command->partitioner);
-    if (err || generation > 0) {
+    if (err || detaches || generation > 0) {
         return err;
     }
     part = plugin_attach_source_command(spec, state->plugins, create->at_ms,
@@ -286,15 +288,29 @@ static enum err topic_create_partitioner(struct topic_create *create,
     return command_encode(&part, level, arena, &command->plugin);
 }
 
-static bool topic_create_adds_dead_letters(struct topic_create *create,
-                                           const struct state *state)
+/* How many topics of its size the new topic needs: itself, and the lanes and
+ * dead letters of its partitioner. */
+static int32_t topic_create_count_topics(struct topic_create *create,
+                                         const struct state *state, bool is_set)
 {
     const struct topic_create_spec *spec = create->spec;
-    struct str name =
-        arena_printf(&create->change.arena, "%.*s.dlq", STR_ARG(spec->name));
+    const struct topic *kept = topics_find_kept(&state->topics, spec->name);
+    struct attachment_spec partitioner = {0};
+    char room[TOPIC_NAME_BYTES_MAX];
 
-    return str_eq(spec->partitioner.words.on_error, STR_LIT("dead_letter")) &&
-           topics_find(&state->topics, name) == NULL;
+    if (is_set) {
+        partitioner = spec->partitioner;
+    } else if (kept != NULL && kept->partitioner != NULL) {
+        partitioner = attachment_spec_of(kept->partitioner);
+    }
+    if (str_is_null(partitioner.plugin)) {
+        return kept != NULL && kept->shadow != NULL ? 2 : 1;
+    }
+    return str_eq(partitioner.words.on_error, STR_LIT("dead_letter")) &&
+                   topics_find(&state->topics, topic_name_of_dead_letters(
+                                                   spec->name, room)) == NULL
+               ? 3
+               : 2;
 }
 
 /* The last checks. A topic with a partitioner takes no records without its
@@ -304,13 +320,18 @@ static enum err topic_create_admit(struct topic_create *create,
                                    struct command_create_topic *command,
                                    struct why *why)
 {
-    int32_t partitions = command->partitions_count;
+    const struct topic_create_spec *spec = create->spec;
+    bool is_set = spec->sets_partitioner &&
+                  state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS &&
+                  (!str_is_null(spec->partitioner.plugin) ||
+                   topics_find_partitioner(&state->topics, spec->name,
+                                           ATTACHMENT_PARTITIONER) != NULL);
+    int32_t partitions = command->partitions_count *
+                         topic_create_count_topics(create, state, is_set);
     enum err err = topics_check(&state->topics, command, why);
 
-    if (!err && !str_is_null(create->spec->partitioner.plugin) &&
-        state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS) {
+    if (!err && is_set) {
         err = topic_create_partitioner(create, state, command, why);
-        partitions *= topic_create_adds_dead_letters(create, state) ? 3 : 2;
     }
     if (err) {
         return err;

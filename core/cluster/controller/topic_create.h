@@ -30,6 +30,8 @@ struct topic_create_spec {
     /* Stored with the topic if the feature level allows it. Its plugin is null:
      * none. */
     struct attachment_spec partitioner;
+    /* False: the topic gets the partitioner that was kept for its name. */
+    bool sets_partitioner;
 };
 
 struct topic_create_defaults {

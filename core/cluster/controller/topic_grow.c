@@ -7,6 +7,7 @@
 #include "cluster/controller/topic_grow.h"
 
 #include "base/bytes.h"
+#include "cluster/controller/plugin_attach_core.h"
 #include "metadata/model/placement_core.h"
 
 static enum err topic_grow_check(const struct topic_grow *grow,
@@ -89,6 +90,20 @@ static enum err topic_grow_place(const struct topic *topic,
     return err;
 }
 
+static enum err topic_grow_add_partitioner(struct topic_grow *grow,
+                                           const struct state *state)
+{
+    const struct attachment_spec *spec = grow->spec->partitioner;
+    struct command_add_partitions *command =
+        &grow->change.command.add_partitions;
+    struct command attach = plugin_attach_command(
+        spec, plugin_attach_generation(spec, state->plugins), command->topic_id,
+        grow->at_ms);
+
+    return command_encode(&attach, state->schema_version, &grow->change.arena,
+                          &command->partitioner);
+}
+
 /* On the control loop. */
 static enum err topic_grow_prepare(struct controller_change *change,
                                    const struct state *state, struct why *why)
@@ -131,6 +146,9 @@ static enum err topic_grow_prepare(struct controller_change *change,
         p->leader = p->replicas[0];
         p->isr = p->replicas;
         p->isr_count = p->replicas_count;
+    }
+    if (err == ERR_NONE && spec->partitioner != NULL) {
+        err = topic_grow_add_partitioner(grow, state);
     }
     logs = topics_find_lanes(&state->topics, topic) == NULL
                ? command->partitions_count

@@ -15,6 +15,9 @@ struct topic_grow_spec {
     int32_t assignments_count; /* -1: the broker chooses */
     const char *source;        /* "client" */
     struct author by;
+    /* Replaces the partitioner in the same command; NULL: it stays. The caller
+     * has stored its source, and created its internal topics. */
+    const struct attachment_spec *partitioner;
 };
 
 struct topic_grow {

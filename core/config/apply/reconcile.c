@@ -129,7 +129,25 @@ reconcile_phase_of(const struct reconcile *reconcile,
                : RECONCILE_PLUGINS;
 }
 
-static void reconcile_add(struct reconcile *reconcile,
+/* A new topic gets its kept partitioner, unless the file has a newer one. */
+static bool reconcile_prefers_kept(const struct reconcile *reconcile,
+                                   const struct plan *plan, struct str name)
+{
+    if (topics_find_partitioner(&reconcile_state(reconcile)->topics, name,
+                                ATTACHMENT_PARTITIONER) == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (item->kind == PLAN_PLUGIN && str_eq(item->name, name)) {
+            return reconcile_judge(reconcile, item) != RECONCILE_RUN;
+        }
+    }
+    return true;
+}
+
+static void reconcile_add(struct reconcile *reconcile, const struct plan *plan,
                           const struct plan_item *item)
 {
     struct steps_run *run = &reconcile->run;
@@ -156,13 +174,16 @@ static void reconcile_add(struct reconcile *reconcile,
         change->plugins = item->topic.partitioner.wanted;
         change->plugins_count = 1;
         change->before_count = before != NULL;
-    } else if (!missing->lacks_serializers) {
-        change->plugins = item->topic.wanted->partitioner;
-        change->plugins_count = change->plugins != NULL;
-    } else {
+    } else if (missing->lacks_serializers) {
         change->step->err = ERR_INVALID;
         change->step->error =
             STR_LIT("serializers could not be stored, see above");
+    } else if (reconcile_prefers_kept(reconcile, plan, item->name)) {
+        settings_create_add_partitioner(NULL, &reconcile->round,
+                                        &change->step->to.create);
+    } else {
+        change->plugins = item->topic.wanted->partitioner;
+        change->plugins_count = change->plugins != NULL;
     }
     if (plan_must_wait(plan_change_of(item, topics), &reconcile->unapplied,
                        &why)) {
@@ -257,7 +278,7 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
     reconcile->run.count = 0;
     for (size_t i = 0; i < plan->count; i++) {
         if (phases[i] == reconcile->phase) {
-            reconcile_add(reconcile, &plan->items[i]);
+            reconcile_add(reconcile, plan, &plan->items[i]);
         }
     }
 }

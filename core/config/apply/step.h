@@ -32,6 +32,9 @@ struct step {
     const struct step *attached;
     /* Likewise, the STEP_CREATE that takes over this step's partitioner. */
     const struct step *creator;
+    /* Likewise, in a topic's STEP_PARTITIONS and in the STEP_ATTACH of its
+     * partitioner: the other one. The earlier step makes both changes. */
+    struct step *partner;
     /* For steps_preflight(), where later runs make the rest of a topic. */
     int32_t declared_partitions; /* 0 or less: the default */
     /* How the cluster was. */
@@ -61,6 +64,7 @@ struct step {
     bool is_left_out; /* an earlier step of its topic failed */
     bool is_outdated; /* the topic has changed since the plan */
     bool has_changed; /* the plugins are other ones than before */
+    bool is_joined;   /* one command has made its change and its partner's */
     enum err err;
     struct str error; /* null: it succeeded */
 };
@@ -95,6 +99,12 @@ static inline bool step_is_shadow(const struct step *step)
 {
     return step->kind == STEP_ATTACH &&
            step->to.attach.wanted.stage == ATTACHMENT_SHADOW_PARTITIONER;
+}
+
+/* Whether the step attaches or detaches a partitioner. */
+static inline bool step_is_partitioner(const struct step *step)
+{
+    return step->kind == STEP_ATTACH && !step_is_shadow(step);
 }
 
 static inline bool step_has_plugins(const struct step *step)

@@ -24,6 +24,7 @@ struct steps_change {
     };
     struct plugin_attach attach; /* may follow one of these */
     struct plugin_attach_lineup none;
+    bool is_joining; /* it makes the change of the step's partner too */
 };
 
 static void steps_change_end(struct steps_change *change, enum err err,
@@ -49,11 +50,12 @@ static bool steps_change_follow_up(struct steps_change *own)
 {
     struct controller *controller = own->options->controller;
     const struct step *step = own->step;
+    const struct topics *topics = &controller_state(controller)->topics;
+    const struct topic *topic = topics_find(topics, step->topic);
 
     if (step->kind == STEP_CONFIGS || step->kind == STEP_COPIES ||
-        (!step->has_changed &&
-         topics_find_lineup(&controller_state(controller)->topics,
-                            step->topic) == NULL)) {
+        ((topic == NULL || !topic_has_plugins(topic)) &&
+         topics_find_lineup(topics, step->topic) == NULL)) {
         return false;
     }
     own->none =
@@ -80,6 +82,10 @@ static void steps_change_changed(struct controller_change *change)
     own->step->has_changed = change->err == ERR_NONE &&
                              own->step->kind == STEP_CREATE &&
                              change->command.create_topic.partitioner.len > 0;
+    if (change->err == ERR_NONE && own->is_joining) {
+        own->step->is_joined = true;
+        own->step->partner->is_joined = true;
+    }
     controller_change_end(change);
     if (change->err != ERR_NONE || !steps_change_follow_up(own)) {
         steps_change_end(own, change->err, &change->why);
@@ -89,9 +95,13 @@ static void steps_change_changed(struct controller_change *change)
 static enum err steps_change_expect(void *arg, const struct state *state,
                                     struct why *why)
 {
-    struct step *step = ((struct steps_change *)arg)->step;
+    struct steps_change *own = arg;
+    struct step *step = own->step;
     enum err err = steps_expect(step, state, why);
 
+    if (err == ERR_NONE && own->is_joining) {
+        err = steps_expect(step->partner, state, why);
+    }
     step->is_outdated = err != ERR_NONE;
     return err;
 }
@@ -136,13 +146,50 @@ static void steps_change_configs(struct steps_change *own)
     }
 }
 
-static void steps_change_partitions(struct steps_change *own)
+static void steps_change_partitions(struct steps_change *own,
+                                    const struct topic_grow_spec *spec)
 {
     own->grow = (struct topic_grow){
         .change = steps_change_base(own),
-        .spec = &own->step->to.grow,
+        .spec = spec,
         .partitions_max = own->options->topic_defaults.partitions_max};
     topic_grow_start(&own->grow, own->env);
+}
+
+/* The step or its partner, whichever has this kind. */
+static struct step *steps_change_part(const struct steps_change *own,
+                                      enum step_kind kind)
+{
+    return own->step->kind == kind ? own->step : own->step->partner;
+}
+
+static void steps_change_prepared(struct plugin_attach *attach)
+{
+    struct steps_change *own = attach->expect_arg;
+    struct topic_grow_spec *spec =
+        &steps_change_part(own, STEP_PARTITIONS)->to.grow;
+
+    if (attach->err != ERR_NONE) {
+        steps_change_end(own, attach->err, &attach->why);
+        return;
+    }
+    spec->partitioner = attach->differs ? &attach->spec->wanted : NULL;
+    steps_change_partitions(own, spec);
+}
+
+/* Stores the partitioner's source and its internal topics, which changes no
+ * record's place. Then one command adds the partitions and attaches it. */
+static void steps_change_both(struct steps_change *own)
+{
+    own->is_joining = true;
+    own->attach = (struct plugin_attach){
+        .controller = own->options->controller,
+        .spec = &steps_change_part(own, STEP_ATTACH)->to.attach,
+        .only_prepares = true,
+        .expect = steps_change_expect,
+        .expect_arg = own,
+        .done = steps_change_prepared};
+    plugin_attach_start(&own->attach, own->env);
 }
 
 static enum err steps_change_plan_copies(struct controller_change *change,
@@ -204,6 +251,12 @@ void steps_change(const struct steps_options *options, struct step *step,
     own->step = step;
     own->done = done;
     own->arg = arg;
+    if (step->partner != NULL &&
+        controller_state(options->controller)->schema_version >=
+            STATE_SCHEMA_OF_GROWN_PARTITIONERS) {
+        steps_change_both(own);
+        return;
+    }
     switch (step->kind) {
     case STEP_CREATE:
         steps_change_create(own);
@@ -212,7 +265,7 @@ void steps_change(const struct steps_options *options, struct step *step,
         steps_change_configs(own);
         break;
     case STEP_PARTITIONS:
-        steps_change_partitions(own);
+        steps_change_partitions(own, &step->to.grow);
         break;
     case STEP_COPIES:
         steps_change_copies(own);

@@ -137,12 +137,13 @@ static void confirm_keep_pairs(const struct steps_confirm *confirm)
     map_fini(&undos);
 }
 
-/* Whether the step has changed its plugins, and has failed afterwards. */
+/* Whether the step has changed its plugins, and has failed afterwards. Added
+ * partitions cannot be undone, so their partitioner stays too. */
 static bool confirm_must_undo(const struct steps_confirm *confirm, size_t i)
 {
     const struct step *step = &confirm->run->steps[i];
 
-    return step->has_changed && step->err != ERR_NONE &&
+    return step->has_changed && step->err != ERR_NONE && !step->is_joined &&
            step_has_plugins(&confirm->undos[i]);
 }
 

@@ -118,6 +118,7 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
 {
     const struct step *step = arg;
     const struct topic *topic = topics_find(&state->topics, step->topic);
+    const struct topic *kept = topics_find_kept(&state->topics, step->topic);
     struct arena arena = {0};
     struct str found;
     enum err err = ERR_NONE;
@@ -140,8 +141,11 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
     if (step->resource == RESOURCE_PIPELINE) {
         return ERR_NONE;
     }
-    if (step->kind == STEP_CREATE ||
-        (step->kind == STEP_LINEUP && uuid_is_zero(step->topic_id))) {
+    if (step->kind == STEP_ATTACH && uuid_is_zero(step->topic_id) &&
+        kept != NULL) {
+        found = expect_plugin(step, kept, &arena);
+    } else if (step->kind == STEP_CREATE ||
+               (step->kind == STEP_LINEUP && uuid_is_zero(step->topic_id))) {
         found = topic == NULL ? STR_NULL : STR_LIT("it was created");
     } else if (topic == NULL || topic->is_lanes) {
         found = STR_LIT("it was deleted");

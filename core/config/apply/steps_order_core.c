@@ -35,6 +35,8 @@ static struct steps_item *steps_find_first(struct steps_item *item,
 
     if (step->kind == STEP_ATTACH) {
         plugin = step->to.attach.wanted.plugin;
+    } else if (step->partner != NULL) {
+        plugin = step->partner->to.attach.wanted.plugin;
     } else if (step->kind == STEP_LINEUP && step->to.lineup.count > 0) {
         plugin = step->to.lineup.items[0].plugin;
     }
@@ -66,10 +68,9 @@ static void steps_order_one(struct steps_item *item, struct map *topics,
     struct steps_item *first = steps_find_first(item, plugins);
 
     if (before != NULL) {
-        item->step->attached =
-            before->step->kind == STEP_ATTACH && !step_is_shadow(before->step)
-                ? before->step
-                : before->step->attached;
+        item->step->attached = step_is_partitioner(before->step)
+                                   ? before->step
+                                   : before->step->attached;
         before->next = item;
         item->waits++;
     }
@@ -83,12 +84,36 @@ static void steps_join_partitioner(const struct steps_item *create)
 {
     for (const struct steps_item *at = create->next;
          at != NULL && at->step->kind != STEP_DELETE; at = at->next) {
-        if (at->step->kind == STEP_ATTACH && !step_is_shadow(at->step)) {
+        if (step_is_partitioner(at->step)) {
+            create->step->to.create.sets_partitioner = true;
             create->step->to.create.partitioner = at->step->to.attach.wanted;
             at->step->creator = create->step;
             return;
         }
     }
+}
+
+/* A partitioner must not run with a number of partitions that the file does not
+ * declare beside it. So the two steps become partners. */
+static void steps_pair_growth(struct step *steps, size_t count)
+{
+    struct map first = {0}; /* of the two, by topic */
+
+    for (size_t i = 0; i < count; i++) {
+        struct step *step = &steps[i];
+        struct step *other;
+
+        if (step->kind != STEP_PARTITIONS && !step_is_partitioner(step)) {
+            continue;
+        }
+        other = map_put(&first, step->topic, step);
+        if (other != NULL && other->kind != step->kind &&
+            other->partner == NULL) {
+            other->partner = step;
+            step->partner = other;
+        }
+    }
+    map_fini(&first);
 }
 
 /* Creates a declared NAME.dlq before NAME, whose creation would otherwise add
@@ -220,6 +245,7 @@ void steps_order_init(struct steps_order *order, struct step *steps,
     *order =
         (struct steps_order){.steps = steps, .items = items, .arena = arena};
     list_init(&order->ready);
+    steps_pair_growth(steps, count);
     for (size_t i = 0; i < count; i++) {
         items[i].order = order;
         items[i].step = &steps[i];
@@ -302,6 +328,10 @@ struct step *steps_order_next(struct steps_order *order,
         return NULL;
     }
     step = container_of(node, struct steps_item, node)->step;
+    if (step->is_joined) { /* its change is made, whatever has failed since */
+        step->is_left_out = false;
+        return step;
+    }
     /* All steps before a pipeline are over, also those that it did not follow
      * directly. */
     for (const struct step *at = order->steps;
@@ -314,6 +344,11 @@ struct step *steps_order_next(struct steps_order *order,
         step->err = ERR_INVALID;
         step->error =
             STR_LIT("left out, because an earlier step of this topic failed");
+    } else if (step->err == ERR_NONE && step->partner != NULL &&
+               step->partner->err != ERR_NONE) {
+        step->err = ERR_INVALID;
+        step->error = STR_LIT("left out, because the partitions and the "
+                              "partitioner can only change together");
     }
     return step;
 }

@@ -3,7 +3,8 @@
  * Steps of one topic run in their order. So do a view and its source, and the
  * defaults and the topics that they reach. A pipeline's step runs alone. Of the
  * steps that attach the same plugin, the first runs before the others: it
- * stores the source, which they find. Pure. */
+ * stores the source, which they find. A topic's partitions and its partitioner
+ * change together or not at all. Pure. */
 #ifndef PLAN_STEPS_ORDER_CORE_H
 #define PLAN_STEPS_ORDER_CORE_H
 

@@ -98,8 +98,7 @@ static void preflight_note_step(struct preflight *preflight,
 {
     struct preflight_topic *topic = preflight_topic(preflight, step);
 
-    topic->gets_partitioner |=
-        step->kind == STEP_ATTACH && !step_is_shadow(step);
+    topic->gets_partitioner |= step_is_partitioner(step);
     topic->gets_shadow |= step_is_shadow(step);
     topic->gets_lineup |= step->kind == STEP_LINEUP;
     if (step->kind == STEP_PARTITIONS) {

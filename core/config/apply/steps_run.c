@@ -30,7 +30,8 @@ static void steps_begin(struct steps_run *run, struct step *step)
     run->running++;
     if (step->err != ERR_NONE) {
         steps_changed(run, step, step->err, step->error);
-    } else if (step->creator != NULL && step->creator->has_changed) {
+    } else if (step->is_joined ||
+               (step->creator != NULL && step->creator->has_changed)) {
         steps_changed(run, step, ERR_NONE, STR_NULL);
     } else {
         steps_change(&run->options, step, steps_changed, run);

@@ -299,6 +299,7 @@ static void plan_compare_topic(struct plan_work *work,
         plan_create(work, wanted);
     } else if (topic == NULL) {
         plan_compare_serializers(work, wanted, NULL);
+        plan_compare_plugin(work, wanted, NULL, &work->defaults);
     } else if (wanted->absent) {
         plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
     } else {
@@ -334,6 +335,28 @@ static bool plan_is_internal(const struct topics *topics,
            pipelines_find_owner(topics->pipelines, topic->name) != NULL ||
            (owner != NULL &&
             (topic_has_dead_letters(owner) || map_find(queued, name) != NULL));
+}
+
+/* The partitioners of deleted topics that the settings do not mention. */
+static void plan_find_kept(struct plan_work *work)
+{
+    const struct topics *topics = &work->input->state->topics;
+    const struct topic *kept;
+
+    for (size_t at = 0; (kept = topics_next_kept(topics, &at)) != NULL;) {
+        const struct attachment *both[] = {kept->partitioner, kept->shadow};
+
+        if (settings_find_topic(work->input->settings, kept->name) != NULL) {
+            continue;
+        }
+        for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
+            if (both[i] != NULL) {
+                plan_add_topic(work, PLAN_UNMANAGED, NULL, kept,
+                               attachment_stage_name(both[i]->stage))
+                    ->topic.partitioner.attached = both[i];
+            }
+        }
+    }
 }
 
 /* The topics and pipelines that the settings do not mention, and the
@@ -428,7 +451,7 @@ static void plan_guard(const struct plan_input *input, struct plan_item *item)
     }
 }
 
-/* No declaration could match the serializers of a deleted topic, so they do not
+/* No declaration could match the plugins of a deleted topic, so they do not
  * count. */
 static bool plan_is_stray(const struct plan_input *input,
                           const struct plan_item *item)
@@ -499,6 +522,7 @@ void plan_compare(const struct plan_input *input,
     plan_compare_pipelines(&work);
     if (!input->is_for_broker) {
         plan_find_unmanaged(&work);
+        plan_find_kept(&work);
         plan_list_group_configs(&work);
     }
     map_fini(&work.digests);

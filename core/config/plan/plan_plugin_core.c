@@ -177,6 +177,31 @@ static struct str plan_warn_of_mode(const struct plan_plugin *pair,
                         STR_ARG(mode));
 }
 
+/* The declared partitioner or shadow; NULL: the file does not mention it. */
+static const struct settings_plugin *
+plan_find_declared(struct plan_work *work, const struct settings_topic *wanted,
+                   enum attachment_stage stage)
+{
+    if (wanted->absent) {
+        return plan_no_partitioner(wanted, stage, work->arena);
+    }
+    return stage == ATTACHMENT_PARTITIONER ? wanted->partitioner
+                                           : wanted->shadow;
+}
+
+const struct settings_plugin *
+plan_no_partitioner(const struct settings_topic *wanted,
+                    enum attachment_stage stage, struct arena *arena)
+{
+    struct settings_plugin *none = ARENA_NEW(arena, struct settings_plugin);
+
+    none->spec = (struct attachment_spec){
+        .stage = stage,
+        .is_by_key = true,
+        .by = {.file = str_of(wanted->file), .line = wanted->line}};
+    return none;
+}
+
 static void plan_compare_stage(struct plan_work *work,
                                const struct settings_topic *wanted,
                                const struct topic *topic,
@@ -186,21 +211,27 @@ static void plan_compare_stage(struct plan_work *work,
     bool is_live = stage == ATTACHMENT_PARTITIONER;
     const char *part = attachment_stage_name(stage);
     const struct settings_plugin *plugin =
-        is_live ? wanted->partitioner : wanted->shadow;
-    const struct attachment *stored =
-        topic == NULL ? NULL : topic_partitioner_at(topic, stage);
+        plan_find_declared(work, wanted, stage);
+    const struct attachment *stored = topics_find_partitioner(
+        &work->input->state->topics, str_of(wanted->name), stage);
     const struct attachment *now =
         stored == NULL || str_is_null(stored->plugin) ? NULL : stored;
     struct plan_plugin pair = {.attached = now, .wanted = plugin};
     bool is_same = plan_plugin_is_same(work, &pair);
     struct str failure =
-        plugin == NULL || now == NULL
+        plugin == NULL || now == NULL || topic == NULL
             ? STR_NULL
             : plan_failures_claim(work->input->failures, topic->name,
                                   now->stage, work->arena);
     struct plan_item *item;
     struct why why = {{0}};
 
+    /* A kept partitioner is shown and tried like that of any new topic. */
+    if (topic == NULL && is_live && is_same && now != NULL &&
+        !work->input->is_for_broker) {
+        pair = (struct plan_plugin){.wanted = plugin, .digest = pair.digest};
+        is_same = false;
+    }
     if (plugin == NULL && now != NULL) {
         item = plan_add_topic(work, PLAN_UNMANAGED, wanted, topic, part);
     } else if (plugin == NULL || (is_same && str_is_null(failure))) {

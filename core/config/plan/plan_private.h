@@ -114,8 +114,14 @@ struct str plan_origin_text(const struct plan_item *item,
 /* Whether the item gives a new resource its first plugins. */
 static inline bool plan_adds_to_new_topic(const struct plan_item *item)
 {
-    return plan_item_is_new(item) && lineup_count(item->lineup_now) == 0;
+    return plan_item_is_new(item) && lineup_count(item->lineup_now) == 0 &&
+           item->topic.partitioner.attached == NULL;
 }
+
+/* plan_plugin_core.c: stands for `partitioner = false`, also of the shadow. */
+const struct settings_plugin *
+plan_no_partitioner(const struct settings_topic *wanted,
+                    enum attachment_stage stage, struct arena *arena);
 
 /* plan_plugin_text.c: of an item with plugins. In the arena. */
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);

@@ -5,6 +5,7 @@
 #include "config/plan/plan_strict.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
+#include "config/plan/plan_private.h"
 
 enum { STRICT_KEY_BYTES = 512 };
 
@@ -82,31 +83,17 @@ strict_empty_lineup(struct settings *settings, const char *file, int line)
     return none;
 }
 
-static const struct settings_plugin *
-strict_no_plugin(struct settings *settings, const struct settings_topic *wanted,
-                 enum attachment_stage stage)
-{
-    struct settings_plugin *none =
-        ARENA_NEW(&settings->arena, struct settings_plugin);
-
-    none->spec = (struct attachment_spec){
-        .stage = stage,
-        .is_by_key = true,
-        .by = {.file = str_of(wanted->file), .line = wanted->line}};
-    return none;
-}
-
 static void strict_detach_plugins(struct settings *settings,
                                   struct settings_topic *wanted,
                                   const struct topic *topic)
 {
     if (wanted->partitioner == NULL && topic_has_partitioner(topic)) {
-        wanted->partitioner =
-            strict_no_plugin(settings, wanted, ATTACHMENT_PARTITIONER);
+        wanted->partitioner = plan_no_partitioner(
+            wanted, ATTACHMENT_PARTITIONER, &settings->arena);
     }
     if (wanted->shadow == NULL && topic_has_shadow(topic)) {
-        wanted->shadow =
-            strict_no_plugin(settings, wanted, ATTACHMENT_SHADOW_PARTITIONER);
+        wanted->shadow = plan_no_partitioner(
+            wanted, ATTACHMENT_SHADOW_PARTITIONER, &settings->arena);
     }
     if (wanted->serializers == NULL && lineup_count(topic->serializers) > 0) {
         wanted->serializers =
@@ -150,6 +137,9 @@ enum err plan_strict_complete(struct settings *settings,
         const struct topic *topic =
             topics_find(&look->state.topics, str_of(wanted->name));
 
+        if (topic == NULL) {
+            topic = topics_find_kept(&look->state.topics, str_of(wanted->name));
+        }
         if (topic != NULL && !wanted->absent) {
             strict_note_configs(&strict, wanted, topic);
             strict_detach_plugins(settings, wanted, topic);

@@ -147,12 +147,12 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct state *state,
                                         const struct declared *declared)
 {
-    const struct topic *topic = topics_find(&state->topics, item->name);
     const struct attachment *now =
-        topic == NULL || !plan_item_is_partitioner(item)
+        !plan_item_is_partitioner(item)
             ? NULL
-            : topic_partitioner_at(topic,
-                                   item->topic.partitioner.wanted->spec.stage);
+            : topics_find_partitioner(
+                  &state->topics, item->name,
+                  item->topic.partitioner.wanted->spec.stage);
     bool is_edited;
 
     if (plan_item_has_lineup(item) && item->lineup_now != NULL) {

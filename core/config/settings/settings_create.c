@@ -46,7 +46,9 @@ void settings_create_add_partitioner(const struct settings_topic *wanted,
                                      struct topic_create_spec *spec)
 {
     spec->partitioner = (struct attachment_spec){0};
-    if (wanted != NULL && !wanted->absent && wanted->partitioner != NULL) {
+    spec->sets_partitioner =
+        wanted != NULL && !wanted->absent && wanted->partitioner != NULL;
+    if (spec->sets_partitioner) {
         spec->partitioner = wanted->partitioner->spec;
         spec->partitioner.by.file =
             disk_full_path(spec->partitioner.by.file.ptr, arena);

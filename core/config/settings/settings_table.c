@@ -504,7 +504,8 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
          .about = "Plugin that decides to which partition each record goes: "
                   "its name, or a table of its name, its options and the "
                   "settings below. false: none; without this line the topic "
-                  "keeps the one that it has."},
+                  "keeps the one that it has, even if a client deletes it and "
+                  "creates it again."},
     [TOPIC_SHADOW_PARTITIONER] =
         {.path = "shadow_partitioner",
          .type = SETTING_PLUGIN,

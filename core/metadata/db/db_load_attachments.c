@@ -70,6 +70,13 @@ enum err db_load_partitioner(struct db_loader *loader, sqlite3_stmt *row)
     struct topic *before = NULL;
     struct topic *after;
 
+    if (topic == NULL &&
+        loader->state->schema_version >= STATE_SCHEMA_OF_KEPT_PARTITIONERS &&
+        db_read_attachment(loader, row, &attachment) &&
+        !str_is_null(attachment.plugin)) {
+        topics_keep(topics, name, &attachment);
+        return ERR_NONE;
+    }
     if (topic != NULL && !topic->is_lanes &&
         (topics_find_lanes(topics, topic) != NULL ||
          loader->state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS) &&

@@ -37,7 +37,7 @@
     COMMAND(13, ATTACH_PLUGIN, attach_plugin, 3, level >= 11 ? 1 : 0, false)   \
     COMMAND(14, NOTE_PLUGIN_ERRORS, note_plugin_errors, 3, level >= 8, false)  \
     COMMAND(15, ALTER_TOPIC, alter_topic, 3, 0, true)                          \
-    COMMAND(16, ADD_PARTITIONS, add_partitions, 3, 0, false)                   \
+    COMMAND(16, ADD_PARTITIONS, add_partitions, 3, level >= 11, false)         \
     COMMAND(17, CORRECT_GROUPS, correct_groups, 5, 0, false)                   \
     COMMAND(18, CHANGE_BROKER, change_broker, 6, 0, true)                      \
     COMMAND(19, ALTER_ISR, alter_isr, 6, level >= 8 ? 1 : 0, true)             \
@@ -62,7 +62,8 @@
     COMMAND(37, NOTE_LOSSES, note_losses, 10, 0, true)                         \
     COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)                     \
     COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)                         \
-    COMMAND(40, NOTE_COPIES, note_copies, 10, 0, true)
+    COMMAND(40, NOTE_COPIES, note_copies, 10, 0, true)                         \
+    COMMAND(41, DETACH_KEPT, detach_kept, 11, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

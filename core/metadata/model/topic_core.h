@@ -174,18 +174,18 @@ static inline bool topic_has_partitioner(const struct topic *topic)
            !str_is_null(topic->partitioner->plugin);
 }
 
-/* A new topic with plugins takes no records until it has lanes. */
-static inline bool topic_awaits_lanes(const struct topic *topic)
-{
-    return (lineup_count(topic->serializers) > 0 ||
-            topic_has_partitioner(topic)) &&
-           !topic_has_lanes(topic) && !topic_is_view(topic);
-}
-
 /* Whether a shadow_partitioner is attached now. */
 static inline bool topic_has_shadow(const struct topic *topic)
 {
     return topic->shadow != NULL && !str_is_null(topic->shadow->plugin);
+}
+
+/* A new topic with plugins takes no records until it has lanes. */
+static inline bool topic_awaits_lanes(const struct topic *topic)
+{
+    return (lineup_count(topic->serializers) > 0 ||
+            topic_has_partitioner(topic) || topic_has_shadow(topic)) &&
+           !topic_has_lanes(topic) && !topic_is_view(topic);
 }
 
 /* Its partitioner or its shadow, as the stage says; NULL: it never had one. */

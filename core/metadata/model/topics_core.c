@@ -28,6 +28,7 @@ void topics_fini(struct topics *topics)
         lineup_unref(lineup);
     }
     topics_free_incarnations(topics);
+    topics_free_kept(topics);
     map_fini(&topics->lineups);
     pipelines_unref(topics->pipelines);
     map_fini(&topics->by_name);

@@ -28,7 +28,8 @@ struct topics {
     struct map by_id;   /* without views */
     struct map views;   /* by id */
     struct map lineups; /* by the name of the topic, which need not exist */
-    struct map incarnations;            /* of int64_t; likewise */
+    struct map kept;    /* by name; see topics_find_kept() */
+    struct map incarnations;            /* of int64_t, by name */
     struct topic_settings defaults;     /* in force: see defaults_core.h */
     struct topic_settings own_defaults; /* of this node's config file */
     int64_t partitions_count;
@@ -118,6 +119,22 @@ const struct topic *topics_find_owner(const struct topics *topics,
 struct topic *topics_attach(struct topics *topics, const struct topic *topic,
                             struct attachment *partitioner,
                             struct topic **after);
+/* The partitioner and the shadow that wait for the next topic of this name, as
+ * a topic without partitions or id. Borrowed, as topics_find(). NULL: there are
+ * none, as for every name of an existing topic or view. */
+const struct topic *topics_find_kept(const struct topics *topics,
+                                     struct str name);
+/* Walks them as topics_next() does; NULL at the end. */
+const struct topic *topics_next_kept(const struct topics *topics, size_t *at);
+/* Keeps a copy of the attachment for the name. One without a plugin removes the
+ * kept attachment of its stage. */
+void topics_keep(struct topics *topics, struct str name,
+                 const struct attachment *attachment);
+/* The partitioner or shadow of the topic with this name, or else the kept one.
+ * NULL: there is none. */
+const struct attachment *topics_find_partitioner(const struct topics *topics,
+                                                 struct str name,
+                                                 enum attachment_stage stage);
 /* The serializers for this name; "" has the assignors. NULL: never set. */
 struct lineup *topics_find_lineup(const struct topics *topics, struct str name);
 /* Walks as topics_next() does; NULL at the end. */

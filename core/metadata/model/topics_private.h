@@ -30,6 +30,9 @@ void topics_forget_incarnation(struct topics *topics, struct str name,
                                struct rows *rows);
 void topics_free_incarnations(struct topics *topics);
 
+/* topics_kept_core.c */
+void topics_free_kept(struct topics *topics);
+
 /* Whether a new topic or view may have this name, or this id. */
 enum err topics_check_name(const struct topics *topics, struct str name,
                            struct why *why);

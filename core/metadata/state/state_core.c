@@ -238,10 +238,14 @@ static enum err state_add_partitions(struct state_step *step,
     struct state_result *result = step->result;
     struct topics *topics = &step->state->topics;
     struct topics_growth growth = {0};
-    enum err err = topics_grow(topics, result->index, c, step->rows, &growth,
-                               &result->why);
+    struct state_first_partitioner partitioner;
+    enum err err = state_read_grown_partitioner(step, c, &partitioner);
 
+    err = err ? err
+              : topics_grow(topics, result->index, c, step->rows, &growth,
+                            &result->why);
     if (err == ERR_NONE) {
+        growth.after = state_attach_first(step, growth.after, &partitioner);
         result->topic_before = growth.before;
         result->topic_after = topic_ref(growth.after);
         if (growth.lanes_after != NULL) {
@@ -290,7 +294,7 @@ static enum err state_delete_topic(struct state_step *step,
     if (topic_is_view(topic)) {
         state_detach_view(step, topic, c);
     } else if (has_columns) {
-        state_detach_deleted(step, topic);
+        state_detach_deleted(step, topic, c);
         state_forget_codecs(step, topic, c->at_ms);
     }
     return ERR_NONE;

@@ -363,6 +363,7 @@ static enum err state_put_pipeline(struct state_step *step,
         return ERR_NONE;
     }
     state_audit_pipeline(step, before, &next, c);
+    state_drop_kept(step, c->topic);
     state_replace_lineup(step, c, &next, false);
     if (!lineup_is_pipeline(&next)) {
         state_put_checkpoint(step->state, c->topic, STR_NULL, step->rows);
@@ -454,7 +455,8 @@ void state_link_lanes(struct state_step *step)
                                     : NULL;
 
     if (owner != NULL &&
-        (owner->serializers != NULL || owner->partitioner != NULL)) {
+        (owner->serializers != NULL || owner->partitioner != NULL ||
+         owner->shadow != NULL)) {
         struct topic *before = topics_link(topics, owner);
 
         state_note_change(step->result, before,

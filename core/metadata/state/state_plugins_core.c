@@ -4,6 +4,9 @@
 #include "base/text.h"
 #include "metadata/state/state_private.h"
 
+static const enum attachment_stage state_partitioner_stages[] = {
+    ATTACHMENT_PARTITIONER, ATTACHMENT_SHADOW_PARTITIONER};
+
 /* a: may be NULL. */
 static bool state_uses_source(const struct attachment *a,
                               const struct plugin_source *source)
@@ -16,6 +19,7 @@ static bool state_plugin_is_attached(const struct topics *topics,
                                      const struct plugin_source *source)
 {
     const struct lineup *lineup;
+    const struct topic *kept;
     struct topic *topic;
     size_t at = 0;
 
@@ -28,6 +32,12 @@ static bool state_plugin_is_attached(const struct topics *topics,
     while (topics_next(topics, &at, &topic)) {
         if (state_uses_source(topic->partitioner, source) ||
             state_uses_source(topic->shadow, source)) {
+            return true;
+        }
+    }
+    for (at = 0; (kept = topics_next_kept(topics, &at)) != NULL;) {
+        if (state_uses_source(kept->partitioner, source) ||
+            state_uses_source(kept->shadow, source)) {
             return true;
         }
     }
@@ -238,17 +248,16 @@ static struct topic *state_store_partitioner(struct state_step *step,
     return old;
 }
 
-enum err state_attach_plugin(struct state_step *step,
-                             const struct command_attach_plugin *c)
+/* Checks the command, and changes nothing. */
+static enum err state_check_attach(struct state_step *step,
+                                   const struct command_attach_plugin *c,
+                                   struct attachment *out)
 {
     struct topic *topic = topics_find_id(&step->state->topics, c->topic_id);
-    struct attachment attachment;
-    struct topic *after;
-    struct author by;
-    enum err err = state_read_attachment(step, c, &attachment);
+    enum err err = state_read_attachment(step, c, out);
 
     if (err == ERR_NONE && !str_is_null(c->plugin)) {
-        err = state_check_source(step, &attachment);
+        err = state_check_source(step, out);
     }
     if (err != ERR_NONE) {
         return err;
@@ -257,14 +266,29 @@ enum err state_attach_plugin(struct state_step *step,
         return why_set(&step->result->why, ERR_UNKNOWN_TOPIC_ID,
                        "no topic has this id");
     }
-    if (topic_partitioner_at(topic, attachment.stage) == NULL &&
+    if (topic_partitioner_at(topic, out->stage) == NULL &&
         topics_find_lanes(&step->state->topics, topic) == NULL) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "the topic has no lanes yet");
     }
+    return ERR_NONE;
+}
+
+enum err state_attach_plugin(struct state_step *step,
+                             const struct command_attach_plugin *c)
+{
+    struct attachment attachment;
+    struct topic *after;
+    struct author by;
+    enum err err = state_check_attach(step, c, &attachment);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
     AUTHOR_COPY(&by, &c->by);
-    step->result->topic_before =
-        state_store_partitioner(step, topic, &attachment, &by, &after);
+    step->result->topic_before = state_store_partitioner(
+        step, topics_find_id(&step->state->topics, c->topic_id), &attachment,
+        &by, &after);
     step->result->topic_after = topic_ref(after);
     return ERR_NONE;
 }
@@ -332,41 +356,165 @@ enum err state_read_first_partitioner(struct state_step *step,
                          &step->state->arena, &attach) ||
         state_read_attachment(step, &attach.attach_plugin, &out->attachment) ||
         out->attachment.stage != ATTACHMENT_PARTITIONER ||
-        out->attachment.plugin.len == 0) {
+        (out->attachment.plugin.len == 0 &&
+         step->state->schema_version < STATE_SCHEMA_OF_KEPT_PARTITIONERS)) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "the partitioner of the new topic is not valid");
     }
+    out->is_set = true;
     AUTHOR_COPY(&out->by, &attach.attach_plugin.by);
-    return state_read_first_source(step, c->plugin, out);
+    return str_is_null(out->attachment.plugin)
+               ? ERR_NONE
+               : state_read_first_source(step, c->plugin, out);
+}
+
+/* Moves the kept attachments to the new topic. Their rows stay as they are. */
+static struct topic *state_attach_kept(struct state_step *step,
+                                       struct topic *topic)
+{
+    struct topics *topics = &step->state->topics;
+
+    for (size_t i = 0; i < ARRAY_COUNT(state_partitioner_stages); i++) {
+        const struct attachment none = {.stage = state_partitioner_stages[i]};
+        const struct topic *kept = topics_find_kept(topics, topic->name);
+
+        if (kept != NULL && topic_partitioner_at(kept, none.stage) != NULL) {
+            struct attachment copy = *topic_partitioner_at(kept, none.stage);
+
+            topic_unref(topics_attach(topics, topic, &copy, &topic));
+            topics_keep(topics, topic->name, &none);
+        }
+    }
+    return topic;
 }
 
 struct topic *state_attach_first(struct state_step *step, struct topic *topic,
                                  struct state_first_partitioner *first)
 {
+    topic = state_attach_kept(step, topic);
     if (first->source.files_count > 0) {
         must(state_put_plugin(step, &first->source) == ERR_NONE);
     }
-    if (!str_is_null(first->attachment.plugin)) {
+    if (first->is_set) {
         topic_unref(state_store_partitioner(step, topic, &first->attachment,
                                             &first->by, &topic));
     }
     return topic;
 }
 
-void state_detach_deleted(struct state_step *step, const struct topic *topic)
+enum err state_read_grown_partitioner(struct state_step *step,
+                                      const struct command_add_partitions *c,
+                                      struct state_first_partitioner *out)
 {
-    if (topic->partitioner != NULL) {
+    struct why *why = &step->result->why;
+    struct command attach;
+    enum err err;
+
+    *out = (struct state_first_partitioner){.is_set = c->partitioner.len > 0};
+    if (!out->is_set) {
+        return ERR_NONE;
+    }
+    if (step->state->schema_version < STATE_SCHEMA_OF_GROWN_PARTITIONERS ||
+        !state_decode_as(COMMAND_ATTACH_PLUGIN, c->partitioner,
+                         &step->state->arena, &attach) ||
+        !uuid_eq(attach.attach_plugin.topic_id, c->topic_id)) {
+        return why_set(why, ERR_INVALID_REQUEST,
+                       "the partitioner of the grown topic is not valid");
+    }
+    AUTHOR_COPY(&out->by, &attach.attach_plugin.by);
+    err = state_guard_pipelines(step->state, &attach, why);
+    err = err ? err : state_guard_mirrors(step->state, &attach, why);
+    return err ? err
+               : state_check_attach(step, &attach.attach_plugin,
+                                    &out->attachment);
+}
+
+/* Deletes the row of an attachment that no topic has any more. */
+static void state_delete_partitioner(struct state_step *step, struct str name,
+                                     const struct attachment *a)
+{
+    if (a->stage == ATTACHMENT_PARTITIONER) {
         rows_add(step->rows, ROW_ATTACHMENTS_DELETE);
-        rows_text(step->rows, topic->name);
-        state_prune_plugin(step, topic->partitioner->plugin);
+        rows_text(step->rows, name);
+    } else {
+        state_delete_places(step->rows, name, a->stage);
     }
-    if (topic->shadow != NULL) {
-        state_delete_places(step->rows, topic->name, topic->shadow->stage);
-        state_prune_plugin(step, topic->shadow->plugin);
+    state_prune_plugin(step, a->plugin);
+}
+
+void state_detach_deleted(struct state_step *step, const struct topic *topic,
+                          const struct command_delete_topic *c)
+{
+    bool keeps =
+        step->state->schema_version >= STATE_SCHEMA_OF_KEPT_PARTITIONERS &&
+        str_is_null(c->by.file);
+
+    for (size_t i = 0; i < ARRAY_COUNT(state_partitioner_stages); i++) {
+        const struct attachment *a =
+            topic_partitioner_at(topic, state_partitioner_stages[i]);
+
+        if (a != NULL && keeps && !str_is_null(a->plugin)) {
+            topics_keep(&step->state->topics, topic->name, a);
+        } else if (a != NULL) {
+            state_delete_partitioner(step, topic->name, a);
+        }
     }
-    if (topic_has_lanes(topic) || topic->partitioner != NULL) {
+    if (topic_has_lanes(topic) || topic->partitioner != NULL ||
+        topic->shadow != NULL) {
         state_forget_plugin_history(step, topic->name, topic);
     }
+}
+
+/* Gives the dropped attachment, in the state's arena. Its plugin is null if
+ * none was kept. */
+static struct attachment state_drop_kept_stage(struct state_step *step,
+                                               struct str name,
+                                               enum attachment_stage stage)
+{
+    struct topics *topics = &step->state->topics;
+    const struct topic *kept = topics_find_kept(topics, name);
+    const struct attachment none = {.stage = stage};
+    struct attachment dropped;
+
+    if (kept == NULL || topic_partitioner_at(kept, stage) == NULL) {
+        return none;
+    }
+    dropped =
+        attachment_copy(topic_partitioner_at(kept, stage), &step->state->arena);
+    topics_keep(topics, name, &none);
+    state_delete_partitioner(step, name, &dropped);
+    rows_add(step->rows, ROW_PLUGIN_RUNNING);
+    rows_text(step->rows, dropped.plugin);
+    return dropped;
+}
+
+void state_drop_kept(struct state_step *step, struct str name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(state_partitioner_stages); i++) {
+        (void)state_drop_kept_stage(step, name, state_partitioner_stages[i]);
+    }
+}
+
+enum err state_detach_kept(struct state_step *step,
+                           const struct command_detach_kept *c)
+{
+    struct attachment none = {.attached_at_ms = c->at_ms};
+    struct attachment dropped;
+    struct author by;
+
+    if (!attachment_stage_find(c->stage, &none.stage) ||
+        !attachment_is_partitioner(none.stage)) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "there is no stage \"%.*s\"", STR_ARG(c->stage));
+    }
+    if (topics_find(&step->state->topics, c->topic) != NULL) {
+        return why_set(&step->result->why, ERR_TOPIC_ALREADY_EXISTS,
+                       "topic \"%.*s\" was created again", STR_ARG(c->topic));
+    }
+    dropped = state_drop_kept_stage(step, c->topic, none.stage);
+    AUTHOR_COPY(&by, &c->by);
+    state_audit_partitioner(step, c->topic, &dropped, &none, &by);
+    return ERR_NONE;
 }
 
 /* The key is text if it can be, so that it equals a string in SQL. */

@@ -187,9 +187,10 @@ enum err state_put_plugin(struct state_step *step,
                           const struct command_put_plugin *c);
 enum err state_attach_plugin(struct state_step *step,
                              const struct command_attach_plugin *c);
-/* The partitioner that a create_topic gives its topic. */
+/* The partitioner that a create_topic or add_partitions gives its topic. */
 struct state_first_partitioner {
-    struct attachment attachment;     /* its plugin is null: there is none */
+    bool is_set;                      /* false: the command has none */
+    struct attachment attachment;     /* its plugin is null: it detaches */
     struct command_put_plugin source; /* without files: it is stored already */
     struct author by;
 };
@@ -197,14 +198,22 @@ struct state_first_partitioner {
 enum err state_read_first_partitioner(struct state_step *step,
                                       const struct command_create_topic *c,
                                       struct state_first_partitioner *out);
-/* Gives the topic with its partitioner, borrowed. */
+enum err state_read_grown_partitioner(struct state_step *step,
+                                      const struct command_add_partitions *c,
+                                      struct state_first_partitioner *out);
+enum err state_detach_kept(struct state_step *step,
+                           const struct command_detach_kept *c);
+/* Drops the kept partitioners of a name that a view or a pipeline takes. */
+void state_drop_kept(struct state_step *step, struct str name);
+/* Gives the topic with its kept attachments and this partitioner, borrowed. */
 struct topic *state_attach_first(struct state_step *step, struct topic *topic,
                                  struct state_first_partitioner *first);
 bool state_first_has_dead_letters(const struct command_create_topic *c);
 enum err state_note_plugin_errors(struct state_step *step,
                                   const struct command_note_plugin_errors *c);
-/* The topic is deleted: it loses its partitioner. */
-void state_detach_deleted(struct state_step *step, const struct topic *topic);
+/* The topic is deleted: its partitioners are kept, unless an apply did it. */
+void state_detach_deleted(struct state_step *step, const struct topic *topic,
+                          const struct command_delete_topic *c);
 /* Drops the old generations of a plugin that nothing needs. name: may be null.
  */
 void state_prune_plugin(struct state_step *step, struct str name);

@@ -42,6 +42,7 @@ static struct topic *views_create(struct state_step *step,
     struct author by;
 
     AUTHOR_COPY(&by, &c->by);
+    state_drop_kept(step, c->name);
     topics_insert(topics, view);
     topics_put_row(topics, view, &by, step->rows);
     state_note_created(step, view, &by);

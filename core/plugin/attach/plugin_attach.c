@@ -168,8 +168,11 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
         return err;
     }
     if (topic == NULL) {
-        return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
-                       "there is no topic \"%.*s\"", STR_ARG(name));
+        return str_is_null(spec->plugin) &&
+                       topics_find_kept(&state->topics, name) != NULL
+                   ? ERR_NONE
+                   : why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                             "there is no topic \"%.*s\"", STR_ARG(name));
     }
     if (topic_is_view(topic) ? topic_check_writable(topic, why)
                              : state_allows_plugins(state, name, false, why)) {
@@ -191,8 +194,7 @@ static enum err plugin_attach_read(const struct attachment_spec *spec,
     if (str_is_null(spec->plugin)) {
         return ERR_NONE;
     }
-    out->generation = plugin_sources_match(state->plugins, spec->plugin,
-                                           spec->files, spec->files_count);
+    out->generation = plugin_attach_generation(spec, state->plugins);
     out->plugin = spec->plugin;
     out->options = spec->options;
     out->keep = spec->keep;
@@ -286,6 +288,19 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
     return internal_topics_prepare(&wanted, &attach->change, state, why);
 }
 
+static struct command plugin_attach_detach_kept(struct plugin_attach *attach)
+{
+    const struct attachment_spec *spec = &attach->spec->wanted;
+    struct command command = {
+        .type = COMMAND_DETACH_KEPT,
+        .detach_kept = {.topic = attach->spec->topic,
+                        .stage = str_of(attachment_stage_name(spec->stage)),
+                        .at_ms = attach->at_ms}};
+
+    AUTHOR_COPY(&command.detach_kept.by, &spec->by);
+    return command;
+}
+
 static enum err plugin_attach_partitioner(struct plugin_attach *attach,
                                           const struct state *state,
                                           struct why *why)
@@ -294,14 +309,18 @@ static enum err plugin_attach_partitioner(struct plugin_attach *attach,
     const struct attachment_spec *spec = &attach->spec->wanted;
     const struct topic *topic =
         topics_find(&state->topics, attach->spec->topic);
-    const struct attachment *now = topic_partitioner_at(topic, spec->stage);
+    const struct attachment *now = topics_find_partitioner(
+        &state->topics, attach->spec->topic, spec->stage);
     const struct attachment none = {.stage = spec->stage};
     struct attachment wanted;
     enum err err = plugin_attach_read(spec, state, &wanted, why);
 
-    change->check_only = attachment_is_same(&wanted, now == NULL ? &none : now);
-    change->command = plugin_attach_command(spec, wanted.generation, topic->id,
-                                            attach->at_ms);
+    attach->differs = !attachment_is_same(&wanted, now == NULL ? &none : now);
+    change->check_only = !attach->differs || attach->only_prepares;
+    change->command = topic == NULL
+                          ? plugin_attach_detach_kept(attach)
+                          : plugin_attach_command(spec, wanted.generation,
+                                                  topic->id, attach->at_ms);
     return err;
 }
 

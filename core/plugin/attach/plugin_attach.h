@@ -45,6 +45,7 @@ struct plugin_attach {
     const struct plugin_attach_lineup *lineup;
     /* The topic keeps its plugins, and only gets their internal topics. */
     bool keeps_lineup;
+    bool only_prepares; /* of a partitioner: the caller makes the last change */
     /* As in struct controller_change, before each of the changes. */
     enum err (*expect)(void *arg, const struct state *state, struct why *why);
     void *expect_arg;
@@ -53,6 +54,7 @@ struct plugin_attach {
     enum err err;
     struct why why;
     bool changed; /* the attachment is another one than before */
+    bool differs; /* with only_prepares: that last change is needed */
 
     struct controller_change change; /* private from here on */
     int64_t at_ms;

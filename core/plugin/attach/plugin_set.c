@@ -77,7 +77,9 @@ bool plugin_set_fits(const struct plugin_set *set, const struct topic *topic)
     }
     return lineup_index(set->lineup) == lineup_index(topic->serializers) &&
            plugin_set_is_current(set->partitioner, topic->partitioner) &&
-           plugin_set_is_current(set->shadow, topic->shadow);
+           plugin_set_is_current(set->shadow, topic->shadow) &&
+           (set->partitioner == NULL ||
+            set->partitions == topic->partitions_count);
 }
 
 static bool plugin_set_has(const struct plugin_set *set,

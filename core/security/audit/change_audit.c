@@ -122,21 +122,26 @@ static void change_note_partitioner(struct change_note *note,
                 STR_LIT("change the partitioner"));
 }
 
-static void change_note_topic(struct change_note *note, const struct command *c,
+/* bytes: an attach_plugin within another command; may be empty. */
+static void change_note_inner(struct change_note *note, struct str bytes,
                               struct str topic)
 {
     struct command attach;
 
+    if (bytes.len > 0 && !command_decode(bytes, &note->arena, &attach, NULL)) {
+        change_note_partitioner(note, &attach, topic);
+    }
+}
+
+static void change_note_topic(struct change_note *note, const struct command *c,
+                              struct str topic)
+{
     switch (c->type) {
     case COMMAND_CREATE_TOPIC:
         AUTHOR_COPY(&note->by, &c->create_topic.by);
         change_note(note, ACL_CREATE, ACL_TOPIC, topic,
                     STR_LIT("create the topic"));
-        if (c->create_topic.partitioner.len > 0 &&
-            !command_decode(c->create_topic.partitioner, &note->arena, &attach,
-                            NULL)) {
-            change_note_partitioner(note, &attach, topic);
-        }
+        change_note_inner(note, c->create_topic.partitioner, topic);
         break;
     case COMMAND_SET_VIEW:
         AUTHOR_COPY(&note->by, &c->set_view.by);
@@ -157,6 +162,7 @@ static void change_note_topic(struct change_note *note, const struct command *c,
         AUTHOR_COPY(&note->by, &c->add_partitions.by);
         change_note(note, ACL_ALTER, ACL_TOPIC, topic,
                     STR_LIT("add partitions"));
+        change_note_inner(note, c->add_partitions.partitioner, topic);
         break;
     case COMMAND_ALTER_TOPIC:
         change_note_configs(note, &c->alter_topic, topic);
@@ -372,6 +378,11 @@ static void change_note_cluster(struct change_note *note,
             change_note(note, ACL_ALTER, ACL_TOPIC, c->set_lineup.topic,
                         STR_LIT("change the serializers"));
         }
+        break;
+    case COMMAND_DETACH_KEPT:
+        AUTHOR_COPY(&note->by, &c->detach_kept.by);
+        change_note(note, ACL_ALTER, ACL_TOPIC, c->detach_kept.topic,
+                    STR_LIT("change the partitioner"));
         break;
     case COMMAND_CHANGE_REGISTRY:
         change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,

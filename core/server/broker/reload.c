@@ -17,6 +17,7 @@
 #include "config/apply/reconcile.h"
 #include "config/settings/settings_create.h"
 #include "cluster/rpc/mesh.h"
+#include "plugin/attach/plugin_attach.h"
 #include "server/workers/mirror_waits.h"
 #include "server/workers/mirror_workers.h"
 
@@ -550,7 +551,11 @@ bool reload_prepare_auto_create(struct reload *reload,
     if (view != NULL) {
         return view->absent;
     }
-    settings_create_add_partitioner(wanted, arena, spec);
+    /* A kept partitioner may be newer than this broker's file. */
+    if (topics_find_partitioner(&state->topics, topic,
+                                ATTACHMENT_PARTITIONER) == NULL) {
+        settings_create_add_partitioner(wanted, arena, spec);
+    }
     if (!reload_has_serializers(wanted) ||
         topics_find_lineup(&state->topics, topic) != NULL) {
         return true;
@@ -572,6 +577,16 @@ static void reload_on_applied(struct controller_watch *watch,
 
     reload_on_level(watch);
     if (result->type == COMMAND_CREATE_TOPIC && result->err == ERR_NONE &&
+        topic_has_partitioner(topic) &&
+        topic->partitioner->index < result->index) {
+        trace(TRACE_INFO,
+              "topic \"%s\" was created again with %d partition%s, and keeps "
+              "its partitioner %s",
+              topic->name.ptr, (int)topic->partitions_count,
+              topic->partitions_count == 1 ? "" : "s",
+              topic->partitioner->plugin.ptr);
+    }
+    if (result->type == COMMAND_CREATE_TOPIC && result->err == ERR_NONE &&
         (str_eq(topic->source, STR_LIT("auto")) ||
          str_eq(topic->source, STR_LIT("client"))) &&
         reload_declares_plugins(reload, topic->name)) {
@@ -580,18 +595,56 @@ static void reload_on_applied(struct controller_watch *watch,
     }
 }
 
-static void reload_return_call(void *call)
+/* A client that waits until its new topic takes records. */
+struct reload_creator {
+    struct plugin_attach attach;
+    struct plugin_attach_lineup lineup;
+    struct env *env;
+    struct call *call;
+};
+
+static void reload_answer_creator(struct plugin_attach *attach)
 {
-    call_return(call);
+    struct reload_creator *creator =
+        container_of(attach, struct reload_creator, attach);
+
+    call_return(creator->call);
+    mem_free(creator);
+}
+
+/* Plugins that have outlived an earlier topic need their lanes again. After a
+ * failure, the controller goes on trying. */
+static void reload_complete_topic(void *arg)
+{
+    struct reload_creator *creator = arg;
+    const struct topic *topic =
+        topics_find(&controller_state(creator->attach.controller)->topics,
+                    creator->lineup.topic);
+
+    if (topic != NULL && topic_awaits_lanes(topic)) {
+        plugin_attach_start(&creator->attach, creator->env);
+    } else {
+        reload_answer_creator(&creator->attach);
+    }
 }
 
 void reload_await_auto_create(struct reload *reload, struct str topic,
                               struct call *call)
 {
+    struct reload_creator *creator = MEM_NEW(struct reload_creator);
+
+    *creator = (struct reload_creator){
+        .attach = {.controller = reload->options.controller,
+                   .lineup = &creator->lineup,
+                   .keeps_lineup = true,
+                   .done = reload_answer_creator},
+        .lineup.topic = topic,
+        .env = reload->options.env,
+        .call = call};
     if (!reload_declares_plugins(reload, topic) || !reload->is_running) {
-        call_return(call);
+        reload_complete_topic(creator);
     } else {
-        reload_add_waiter(&reload->creators, reload_return_call, call);
+        reload_add_waiter(&reload->creators, reload_complete_topic, creator);
     }
 }
 

@@ -51,7 +51,8 @@ bool reload_prepare_auto_create(struct reload *reload,
                                 struct topic_create_spec *spec,
                                 struct arena *arena);
 /* Returns the call when this broker has attached the declared plugins of a
- * client's new topic, or has failed to; perhaps at once. */
+ * client's new topic and created their lanes, or has failed to; perhaps at
+ * once. topic: borrowed until then. */
 void reload_await_auto_create(struct reload *reload, struct str topic,
                               struct call *call);
 /* A running occasion ends first; no other begins. done: perhaps at once. */

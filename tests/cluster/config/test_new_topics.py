@@ -22,8 +22,15 @@ def ask_for_topic(node):
               Topics=[{"Name": "t"}])
 
 
-def delete_topic(cluster):
-    cluster[1].call("DeleteTopics", 5, TopicNames=["t"], TimeoutMs=30000)
+def delete_topic(cluster, by_client=False):
+    """A client's deletion keeps the partitioner, and that of an apply not."""
+    if by_client:
+        cluster[1].call("DeleteTopics", 5, TopicNames=["t"], TimeoutMs=30000)
+    else:
+        absent = cluster[1].folder / "absent.lua"
+        absent.write_text("topics = { t = { state = 'absent' } }")
+        cluster[1].cli("apply", "--yes", "--allow-delete", "--force",
+                       "--config", absent, "--data", cluster[1].data)
     until("all know it", lambda: not any(
         cluster.partition("t", node=node) for node in cluster))
 
@@ -93,6 +100,45 @@ def test_a_kill_at_any_step_of_an_apply(new_cluster):
         if is_done:
             break
     assert survivors > 1
+
+
+def test_a_kill_at_any_step_of_a_growth(new_cluster):
+    """The topic takes records with its old count and rule, or the new ones."""
+    grown = CONFIG.replace("= 2", "= 3").replace("return 1", "return 2")
+    node, = cluster = new_cluster(1, CONFIG).start()
+    cluster.configure()
+    arm = node.folder / "arm"
+    for at in itertools.count(1):
+        node.stop()
+        node.start(FAULT_HOW="kill", FAULT_CALLS="sync", FAULT_AT=at,
+                   FAULT_PATHS="/quorum/", FAULT_ARM=arm)
+        cluster.configure(grown)
+        arm.touch()
+        is_done = node.cli("apply", "--yes", status=None).returncode == 0
+        node.kill()
+        arm.unlink()
+        cluster.configure()
+        cluster.start()
+        [(count,)] = node.sql("select partitions from topics where name = 't'")
+        cluster.produce("t", [b"%d" % at])
+        assert values(cluster, "t", count - 1)[-1] == b"%d" % at
+        if is_done:
+            break
+    assert at > 1
+    assert count == 3
+
+
+def test_a_partitioner_outlives_a_deletion_on_every_broker(new_cluster):
+    cluster = new_cluster(3).start()
+    cluster.configure(CONFIG)
+    cluster[1].cli("apply", "--yes")
+    cluster.configure()
+    delete_topic(cluster, by_client=True)
+    cluster.controller().kill()
+    cluster.start().wait_in_sync()
+    cluster.create("t", 2)
+    cluster.produce("t", [b"first"])
+    assert_placed(cluster)
 
 
 @pytest.mark.parametrize("level", [9, 10])

@@ -60,7 +60,7 @@ def test_auto_creation_sets_only_the_plugins_of_its_topic(own):
     own.apply_elsewhere()
     own.delete("b")
     deadline = time.monotonic() + 30
-    while ("b", "first") not in own.stored():
+    while ("b", "check") not in own.stored():
         assert time.monotonic() < deadline
         with Connection(own.broker.bootstrap) as raw:
             raw.call("Metadata", 9, Topics=[{"Name": "b"}],
@@ -73,8 +73,11 @@ def test_auto_creation_sets_only_the_plugins_of_its_topic(own):
 def test_the_first_record_of_an_auto_created_topic_is_partitioned(own):
     own.config(OWN + "topics.c = { partitions = 3, partitioner = 'last' }")
     own.read_again("stop")
-    for _ in range(5):
-        own.delete("c")
+    for n in range(6):
+        if n % 2:
+            own.delete("c")  # which keeps the partitioner
+        else:
+            own.apply_elsewhere("topics = { c = { state = 'absent' } }")
         with Connection(own.broker.bootstrap) as raw:
             raw.call("Metadata", 9, Topics=[{"Name": "c"}],
                      AllowAutoTopicCreation=True)

@@ -209,7 +209,7 @@ def test_a_stored_plugin_that_cannot_be_loaded_does_what_on_error_says(folder):
                 for topic in "ab"] == [6, 44]
 
 
-def test_a_topic_that_is_deleted_takes_its_plugin_with_it(folder):
+def test_a_topic_that_a_client_creates_again_keeps_its_plugin(folder):
     folder.plugin("mine", goes_to(1))
     folder.config("topics = { a = { partitions = 3, partitioner = 'mine' } }")
     folder.start()
@@ -224,7 +224,7 @@ def test_a_topic_that_is_deleted_takes_its_plugin_with_it(folder):
     folder.config("")
     folder.broker.restart()
     assert folder.home("a") == 1
-    assert home_in_a_new_topic() == 0
+    assert home_in_a_new_topic() == 1
 
 
 def test_a_stop_while_the_settings_are_read_is_a_clean_one(folder):

@@ -80,8 +80,8 @@ def test_a_bad_shadow_changes_no_record_and_refuses_none(served, tmp_path):
 
     with Connection(served.broker.bootstrap) as raw:
         delete(raw, "alone")
-    assert served.sql("select * from plugin_attachments "
-                      "where topic = 'alone'") == []
+    assert served.sql("select stage from plugin_attachments "
+                      "where topic = 'alone'") == [("shadow_partitioner",)]
 
 
 @pytest.mark.slow

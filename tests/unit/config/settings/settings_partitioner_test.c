@@ -299,8 +299,8 @@ static void topics_that_can_have_no_partitioner(void **state)
         NULL,
         "config.lua:1: topics.app-KTABLE-changelog.partitioner: topic "
         "\"app-KTABLE-changelog\" belongs to Kafka Streams, which looks for "
-        "each record in the partition that it chose; attach the plugin to a "
-        "topic that the application reads\n");
+        "each record in the partition that it chose: remove the partitioner, "
+        "and choose partitions in the application, with repartition()\n");
 }
 
 static void folders_are_beside_the_file_that_names_them(void **state)

@@ -1,4 +1,5 @@
-/* A create_topic with a partitioner stores all of its parts, or none. */
+/* A create_topic or add_partitions with a partitioner stores all of its parts,
+ * or none. A partitioner outlives its topic. */
 #include "unit/metadata/state/script.h"
 
 static struct state state;
@@ -108,11 +109,61 @@ static void any_flipped_bit_stores_all_or_nothing(void **unused)
     }
 }
 
+static enum err grow(const char *text, const char *attach)
+{
+    struct command c;
+    struct str bytes;
+
+    assert_false(command_decode(line(text), &arena, &c, NULL));
+    c.add_partitions.partitioner = line(attach);
+    assert_false(command_encode(&c, STATE_SCHEMA_VERSION, &arena, &bytes));
+    return apply(bytes);
+}
+
+static void a_refused_half_of_a_growth_changes_nothing(void **unused)
+{
+    int64_t digest;
+
+    begin();
+    assert_false(create("topic a A 1", line("attach A p 0 live"),
+                        line("plugin p 1 old")));
+    assert_false(apply(line("topic __lanes.a L 1")));
+    assert_false(apply(line("plugin p 2 new")));
+    digest = state_digest(&state);
+    assert_true(grow("grow A 1 1", "attach A p 3 live"));
+    assert_true(grow("grow A 1 1", "attach B p 2 live"));
+    assert_true(grow("grow A 2 1", "attach A p 2 live"));
+    assert_int_equal(state_digest(&state), digest);
+    assert_false(grow("grow A 1 1", "attach A p 2 live"));
+    assert_int_equal(find("a")->partitions_count, 2);
+    assert_int_equal(find("a")->partitioner->generation, 2);
+    end();
+}
+
+static void a_kept_partitioner_keeps_its_source(void **unused)
+{
+    begin();
+    assert_false(create("topic a A 1", line("attach A p 0 live"),
+                        line("plugin p 1 old")));
+    assert_false(apply(line("untopic A")));
+    for (int i = 2; i < 2 * PLUGIN_GENERATIONS_KEPT; i++) {
+        assert_false(apply(line(arena_printf(&arena, "plugin p %d x", i).ptr)));
+    }
+    assert_false(apply(line("topic a B 1")));
+    assert_true(topic_awaits_lanes(find("a")));
+    assert_int_equal(find("a")->partitioner->generation, 1);
+    assert_non_null(plugin_sources_find(state.plugins, STR_LIT("p"), 1));
+    assert_null(topics_find_kept(&state.topics, STR_LIT("a")));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_picks_the_generation),
         cmocka_unit_test(any_flipped_bit_stores_all_or_nothing),
+        cmocka_unit_test(a_refused_half_of_a_growth_changes_nothing),
+        cmocka_unit_test(a_kept_partitioner_keeps_its_source),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
