@@ -11,6 +11,8 @@
 
 /* A config that only mirrors see: see server/api/mirror_masks.h. */
 #define TOPIC_MASKS "tidemark.masks"
+/* Likewise, for its partitioner; see server/api/mirror_placement.h. */
+#define TOPIC_PLACEMENT "tidemark.placement"
 
 #define MIRROR_ARGUMENT "--mirror" /* of a worker; its name follows */
 

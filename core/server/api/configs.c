@@ -431,7 +431,8 @@ int32_t configs_show_topic(const struct api *api,
                            const struct configs_ask *ask, struct arena *arena,
                            struct describe_configs_response_resource **out)
 {
-    size_t most = topic_config_count() + (size_t)topic->overrides_count + 1;
+    size_t most = topic_config_count() + (size_t)topic->overrides_count +
+                  ARRAY_COUNT(topic->extras);
     int32_t count = 0;
 
     *out = arena_array(arena, most, sizeof(**out));
@@ -462,9 +463,12 @@ int32_t configs_show_topic(const struct api *api,
                         config);
         }
     }
-    if (!str_is_null(topic->extra.name) &&
-        configs_wants(ask, topic->extra.name)) {
-        configs_show_extra(&topic->extra, &(*out)[count++]);
+    for (size_t i = 0; i < ARRAY_COUNT(topic->extras); i++) {
+        const struct topic_override *extra = &topic->extras[i];
+
+        if (!str_is_null(extra->name) && configs_wants(ask, extra->name)) {
+            configs_show_extra(extra, &(*out)[count++]);
+        }
     }
     return count;
 }

@@ -87,8 +87,8 @@ struct configs_topic {
     const struct topic_override *overrides;
     int32_t overrides_count;
     const struct topic *topic; /* for its plugins; NULL: it has none */
-    /* One more read-only config, about views. Null name: there is none. */
-    struct topic_override extra;
+    /* More read-only configs, about views or for mirrors. Null name: none. */
+    struct topic_override extras[2];
 };
 
 /* The configs of a topic, in the arena; gives how many. A config that

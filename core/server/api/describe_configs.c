@@ -10,6 +10,7 @@
 #include "server/api/dispatch.h"
 #include "server/api/lookup.h"
 #include "server/api/mirror_masks.h"
+#include "server/api/mirror_placement.h"
 #include "server/api/view_configs.h"
 #include "metadata/model/mirror_core.h"
 
@@ -45,15 +46,19 @@ static void describe_configs_topic(struct view_configs *views,
                                              STR_ARG(out->resource_name)));
         return;
     }
-    shown =
-        (struct configs_topic){.settings = &source->settings,
-                               .overrides = source->overrides,
-                               .overrides_count = source->overrides_count,
-                               .topic = topic,
-                               .extra = view_configs_find(views, topic, ask)};
-    if (str_is_null(shown.extra.name) && lookup_is_by_mirror(r)) {
-        shown.extra.name = STR_LIT(TOPIC_MASKS);
-        shown.extra.value = mirror_masks_describe(r, topic->serializers);
+    shown = (struct configs_topic){
+        .settings = &source->settings,
+        .overrides = source->overrides,
+        .overrides_count = source->overrides_count,
+        .topic = topic,
+        .extras = {view_configs_find(views, topic, ask)}};
+    if (str_is_null(shown.extras[0].name) && lookup_is_by_mirror(r)) {
+        shown.extras[0].name = STR_LIT(TOPIC_MASKS);
+        shown.extras[0].value = mirror_masks_describe(r, topic->serializers);
+        shown.extras[1].name = STR_LIT(TOPIC_PLACEMENT);
+        shown.extras[1].value = mirror_placement_describe(
+            topic, controller_image(r->api->options.controller)->plugins,
+            r->arena);
     }
     out->configs_count =
         configs_show_topic(r->api, &shown, ask, r->arena, &out->configs);

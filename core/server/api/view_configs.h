@@ -22,7 +22,7 @@ struct view_configs {
  * "tidemark.view", of a topic that the caller may describe. */
 bool view_configs_permit(const struct view_configs *configs, struct str topic,
                          const struct configs_ask *ask);
-/* For configs_topic.extra; in the request's arena. */
+/* For configs_topic.extras; in the request's arena. */
 struct topic_override view_configs_find(struct view_configs *configs,
                                         const struct topic *topic,
                                         const struct configs_ask *ask);

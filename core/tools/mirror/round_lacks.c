@@ -28,6 +28,76 @@ void round_note_lack(struct round *round, struct str topic, struct str text,
     }
 }
 
+/* Appends the names of the members of `one` that differ in `other`.
+ * skips_shared: only those that `other` lacks. */
+static struct str lacks_list_differences(struct str list,
+                                         const struct jsontree *one,
+                                         const struct jsontree *other,
+                                         bool skips_shared, struct arena *arena)
+{
+    for (const struct jsontree *at = one->first; at != NULL; at = at->next) {
+        struct str name = arena_str(arena, at->name);
+        int64_t hash = jsontree_number(other, name.ptr);
+
+        if (hash != at->whole && (hash < 0 || !skips_shared)) {
+            list = arena_printf(arena, "%s%s%s", list.ptr,
+                                list.len > 0 ? ", " : "", name.ptr);
+        }
+    }
+    return list;
+}
+
+/* How two values of TOPIC_PLACEMENT differ, after "which"; null: they do not.
+ */
+static struct str lacks_compare_placements(struct str theirs, struct str ours,
+                                           struct arena *arena)
+{
+    struct jsontree *there;
+    struct jsontree *here;
+    struct str list;
+
+    if (str_is_null(theirs) || str_is_null(ours) || str_eq(theirs, ours)) {
+        return STR_NULL; /* an older Tidemark tells only the plugin's name */
+    }
+    if (jsontree_parse(theirs, arena, &there, NULL)) {
+        return STR_LIT("has a live partitioner only here");
+    }
+    if (jsontree_parse(ours, arena, &here, NULL)) {
+        return STR_LIT("has a live partitioner only at the source");
+    }
+    list = lacks_list_differences(STR_LIT(""), there, here, false, arena);
+    list = lacks_list_differences(list, here, there, true, arena);
+    return list.len == 0
+               ? STR_NULL
+               : arena_printf(arena,
+                              "has a partitioner that differs here in its %s",
+                              list.ptr);
+}
+
+static void
+lacks_compare_partitioners(struct round *round, const struct round_topic *topic,
+                           const struct describe_configs_response_result *there,
+                           const struct describe_configs_response_result *here)
+{
+    struct str name = STR_LIT("tidemark.partitioner");
+    struct str theirs = configs_value(there, name);
+    struct str difference = lacks_compare_placements(
+        configs_value(there, STR_LIT(TOPIC_PLACEMENT)),
+        configs_value(here, STR_LIT(TOPIC_PLACEMENT)), &round->arena);
+
+    /* The caller reports a plugin with another name. */
+    if (!str_is_null(difference) &&
+        (theirs.len == 0 || str_eq(theirs, configs_value(here, name)))) {
+        round_note_lack(round, topic->name,
+                        arena_printf(&round->arena,
+                                     "the order of keys in topic \"%s\", which "
+                                     "%s, so keys may change their partition",
+                                     topic->name.ptr, difference.ptr),
+                        "apply the same partitioner, with the same plugin "
+                        "files and options, to both clusters");
+    }
+}
+
 void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here)
@@ -36,6 +106,9 @@ void round_compare_plugins(struct round *round, const struct round_topic *topic,
     struct arena *arena = &round->arena;
 
     round_compare_masks(round, topic, there, here);
+    if (topic->copy != NULL && round->is_check) {
+        lacks_compare_partitioners(round, topic, there, here);
+    }
     for (size_t i = 0; topic->copy != NULL && i < ARRAY_COUNT(kinds); i++) {
         struct str name = arena_printf(arena, "tidemark.%s", kinds[i]);
         struct str theirs = configs_value(there, name);
