@@ -1,8 +1,9 @@
 /* lookup_table.c - see lookup_table.h.
  *
- * Another schema id gives a key other bytes, and so often another partition.
- * Partitions are read in any order. So between them the timestamp decides, and
- * a tombstone is kept until all of them are read. */
+ * A key changes its partition when the topic grows or gets another partitioner,
+ * and often with another schema id, which gives it other bytes. Partitions are
+ * read in any order. So between them the timestamp decides, and a tombstone is
+ * kept until all of them are read. */
 #include "plugin/tm/lookup_table.h"
 
 #include "base/mem.h"
@@ -12,7 +13,7 @@
 enum {
     TABLE_ROOM_BYTES = 2048, /* most keys need no malloc */
     /* Tombstones may take this much without counting as memory. Beyond it, they
-     * are kept only if the keys have several ids. */
+     * are kept only if the keys have several ids or partitions. */
     TABLE_SPARE_BYTES = 64 << 20,
 };
 
@@ -195,21 +196,47 @@ static void table_note_key(struct lookup_table *table, struct str key,
     }
 }
 
+/* Whether a record replaces the known one with the same key. A tie goes to the
+ * tombstone, and then to the higher partition, where a growth moves keys. */
+static bool table_replaces(const struct lookup_row *row,
+                           const struct row_node *known)
+{
+    bool is_tombstone = str_is_null(row->value);
+
+    if (row->partition == known->partition) {
+        return true;
+    }
+    if (row->timestamp_ms != known->timestamp_ms) {
+        return row->timestamp_ms > known->timestamp_ms;
+    }
+    return is_tombstone != known->is_tombstone
+               ? is_tombstone
+               : row->partition > known->partition;
+}
+
 /* name: may be null. */
 static void table_put(struct lookup_table *table, const struct lookup_row *row,
                       struct str name)
 {
     bool is_tombstone = str_is_null(row->value);
-    struct row_node *node;
+    struct row_node *node = row_index_get(&table->rows, row->key);
+    int64_t timestamp_ms = row->timestamp_ms;
 
-    row_index_remove(&table->rows, row->key);
-    row_index_remove(&table->tombstones, row->key);
-    if (is_tombstone && str_is_null(name)) {
-        return;
+    node = node != NULL ? node : row_index_get(&table->tombstones, row->key);
+    if (node != NULL) {
+        table->has_moved_keys |= node->partition != row->partition;
+        if (!table_replaces(row, node)) {
+            return;
+        }
+        /* The known record may have beaten one of another partition. So a key's
+         * time never goes back, or the order of reading would count. */
+        timestamp_ms = MAX(timestamp_ms, node->timestamp_ms);
+        row_index_remove(node->is_tombstone ? &table->tombstones : &table->rows,
+                         row->key);
     }
     node = row_index_add(is_tombstone ? &table->tombstones : &table->rows,
                          row->key, row->value);
-    node->timestamp_ms = row->timestamp_ms;
+    node->timestamp_ms = timestamp_ms;
     node->partition = row->partition;
     node->is_tombstone = is_tombstone;
     if (!str_is_null(name)) {
@@ -235,7 +262,8 @@ void lookup_table_load(struct lookup_table *table, const struct lookup_row *row)
     table->half_deleted -= table_search(table, name.text).is_half_deleted;
     table_put(table, row, name.text);
     table->half_deleted += table_search(table, name.text).is_half_deleted;
-    if (table->only_id >= 0 && table->tombstones.bytes > TABLE_SPARE_BYTES) {
+    if (table->only_id >= 0 && !table->has_moved_keys &&
+        table->tombstones.bytes > TABLE_SPARE_BYTES) {
         lookup_table_settle(table);
     }
     arena_reset(&arena);

@@ -26,7 +26,8 @@ struct lookup_table {
     /* Of keys that are records with one field. */
     char *only_fields[LOOKUP_ONLY_FIELDS_MAX];
     int32_t only_fields_count;
-    int32_t only_id; /* of all keys so far; 0: none, -1: several */
+    int32_t only_id;     /* of all keys so far; 0: none, -1: several */
+    bool has_moved_keys; /* a key was seen in two partitions */
 };
 
 struct lookup_row {
@@ -40,7 +41,8 @@ struct lookup_table *lookup_table_new(struct decoder decoder);
 /* table: NULL is accepted. */
 void lookup_table_free(struct lookup_table *table);
 
-/* Copies the next record of a partition. */
+/* Copies the next record of a partition, unless another partition has a newer
+ * record of its key. */
 void lookup_table_load(struct lookup_table *table,
                        const struct lookup_row *row);
 /* Frees the tombstones. Call it when all partitions are read to their ends. */
