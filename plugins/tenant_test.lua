@@ -1,4 +1,4 @@
-local p = t.plugin { spread = 2, pinned = { acme = { 7 } } }
+local p = t.plugin { spread = 2, pinned = { acme = { 7 } }, exclusive = false }
 
 t.test("a tenant uses as many partitions as it may", function()
   local used, count = {}, 0
@@ -11,4 +11,19 @@ t.test("a tenant uses as many partitions as it may", function()
 end)
 t.test("a pinned tenant has its own", function()
   t.eq(p:partition(t.record { headers = { tenant = "acme" } }, 12), 7)
+end)
+
+t.test("exclusive moves only others' records in pinned partitions", function()
+  local own = t.plugin { spread = 2, pinned = { acme = { 7 } },
+    exclusive = true }
+  local moved = 0
+  for i = 1, 300 do
+    local record = t.record { key = "k" .. i,
+      headers = { tenant = "t" .. i % 60 } }
+    local before, after = p:partition(record, 12), own:partition(record, 12)
+    t.eq(after ~= 7, true)
+    t.eq(after ~= before, before == 7)
+    if after ~= before then moved = moved + 1 end
+  end
+  t.eq(moved > 0, true)
 end)
