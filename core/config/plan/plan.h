@@ -127,6 +127,14 @@ struct plan_shares {
     int32_t partitions;
 };
 
+/* The distinct keys of the latest records, as a partitioner places them. */
+struct plan_spread {
+    int32_t keys;
+    int32_t split; /* they lie in several partitions */
+    int32_t apart; /* of these: they have both a value and a tombstone */
+    int32_t stray; /* the plugin does not put them where Java's clients do */
+};
+
 /* The data of an item that only one kind of resource has. Each `wanted` is NULL
  * if the file does not declare the resource, and in a saved plan. */
 struct plan_topic {
@@ -137,8 +145,13 @@ struct plan_topic {
     const int64_t *keep;
     struct plan_plugin partitioner; /* or the shadow, as the part says */
     int32_t keys;                   /* of the latest records ... */
-    int32_t keys_moved;        /* ... and those that would change partitions */
-    int32_t keys_failed;       /* ... or for which only the new plugin fails */
+    int32_t keys_moved;  /* ... and those that would change partitions */
+    int32_t keys_failed; /* ... or for which only the new plugin fails */
+    bool is_compacted;   /* after the plan */
+    struct plan_spread spread;
+    /* The groups of Kafka Streams that would miss keys; sorted. */
+    struct str *streams;
+    size_t streams_count;
     bool has_unkeyed;          /* plugins place records without a key too */
     struct plan_trial *trials; /* of PLAN_LINEUP */
     size_t trials_count;

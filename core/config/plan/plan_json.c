@@ -75,7 +75,13 @@ static void json_numbers(struct json *object, const struct plan_item *item)
         JSON_IF(item->topic.keys > 0, JSON_NUMBER("keys", item->topic.keys),
                 JSON_NUMBER("keys_moved", item->topic.keys_moved)),
         JSON_IF(item->topic.keys_failed > 0,
-                JSON_NUMBER("keys_failed", item->topic.keys_failed)));
+                JSON_NUMBER("keys_failed", item->topic.keys_failed)),
+        JSON_IF(item->topic.spread.split > 0,
+                JSON_NUMBER("keys_split", item->topic.spread.split),
+                JSON_NUMBER("deletions_apart", item->topic.spread.apart)),
+        JSON_IF(item->topic.streams_count > 0,
+                JSON_TEXTS("streams_groups", item->topic.streams,
+                           item->topic.streams_count)));
 }
 
 static void json_loss(struct json *object, const char *name,

@@ -100,6 +100,14 @@ static bool judge_allows(const struct judge *judge, struct access access)
         .is_allowed;
 }
 
+static void judge_hide_group(const struct judge *judge, struct str *group_id)
+{
+    if (!judge_allows(judge,
+                      (struct access){ACL_DESCRIBE, ACL_GROUP, *group_id})) {
+        *group_id = STR_LIT("<hidden>");
+    }
+}
+
 /* A caller with alter on the cluster sees all groups in a plan too. */
 static void judge_hide(const struct judge *judge, struct plan_item *item)
 {
@@ -112,10 +120,10 @@ static void judge_hide(const struct judge *judge, struct plan_item *item)
         item->why = STR_LIT("keys may move, but no sample could be placed");
     }
     for (size_t i = 0; loss != NULL && i < loss->groups_count; i++) {
-        if (!judge_allows(judge, (struct access){ACL_DESCRIBE, ACL_GROUP,
-                                                 loss->groups[i].group_id})) {
-            loss->groups[i].group_id = STR_LIT("<hidden>");
-        }
+        judge_hide_group(judge, &loss->groups[i].group_id);
+    }
+    for (size_t i = 0; i < item->topic.streams_count; i++) {
+        judge_hide_group(judge, &item->topic.streams[i]);
     }
 }
 

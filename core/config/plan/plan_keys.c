@@ -1,5 +1,5 @@
-/* plan_keys.c - how many keys a change would move to another partition, and
- * each partition's share under a new partitioner.
+/* plan_keys.c - how many keys a change would move to another partition or
+ * spread over several, and each partition's share under a new partitioner.
  *
  * There, their records lose the order with the older ones. The latest records
  * are placed twice: as today, and as the plan wants it. Where a plugin decides,
@@ -8,6 +8,7 @@
 
 #include "base/murmur2.h"
 #include "base/must.h"
+#include "config/plan/key_spread_core.h"
 #include "config/plan/plan_private.h"
 
 /* The topic before or after the change. */
@@ -23,6 +24,7 @@ struct keys_job {
     struct keys_side after;
     struct plan_shares *shares; /* NULL: the job counts moved keys */
     /* Of the new partitioner: */
+    struct key_spread spread;
     int32_t answers;
     int32_t first_answer;
     bool answers_differ;
@@ -175,6 +177,32 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     item->topic.keys_moved += from != to;
 }
 
+/* A record that stays is where its client has sent it. The sample tells that
+ * place, unless a plugin has moved the record or the topic grows. */
+static void keys_spread(struct keys_job *job, const struct record *record,
+                        int32_t before, int32_t after)
+{
+    int32_t to = keys_settle(&job->after, after, record->key);
+    struct key_spread_record placed = {.key = record->key,
+                                       .partition = to,
+                                       .is_placed = to >= 0,
+                                       .is_tombstone =
+                                           str_is_null(record->value)};
+
+    if (job->shares != NULL || job->after.partitioner.state == NULL ||
+        str_is_null(record->key) || to < PLUGIN_KEEP) {
+        return;
+    }
+    if (to == PLUGIN_KEEP) {
+        placed.partition =
+            keys_settle(&job->before, before, record->key) == PLUGIN_KEEP &&
+                    job->before.partitions == job->after.partitions
+                ? job->sample.partition
+                : murmur2_partition(record->key, job->after.partitions);
+    }
+    key_spread_add(&job->spread, &placed, job->after.partitions);
+}
+
 /* peek's each_batch */
 static bool keys_take_batch(void *arg, const struct batch_header *header,
                             struct str payload)
@@ -202,9 +230,11 @@ static bool keys_take_batch(void *arg, const struct batch_header *header,
     record_iter_init(&iter, header, payload);
     for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
         if (peek_wants(&job->sample.peek, header, &record)) {
-            keys_compare(job, record.key,
-                         before == NULL ? PLUGIN_KEEP : before[i],
-                         after == NULL ? PLUGIN_KEEP : after[i]);
+            int32_t from = before == NULL ? PLUGIN_KEEP : before[i];
+            int32_t to = after == NULL ? PLUGIN_KEEP : after[i];
+
+            keys_compare(job, record.key, from, to);
+            keys_spread(job, &record, from, to);
         }
     }
     arena_reset(&arena);
@@ -253,6 +283,7 @@ void plan_keys_count(const struct plan_look *look,
     if (job.sample.records > 0 && keys_open_sides(&job)) {
         plan_sample_read(&job.sample, topics, keys_take_batch, &job);
     }
+    job.item->topic.spread = key_spread_finish(&job.spread);
     if (job.item->topic.keys == 0 && job.sample.why.text[0] != '\0') {
         job.item->why = arena_printf(
             arena, "keys may move, but no sample could be placed: %s",
@@ -271,6 +302,27 @@ void plan_keys_count(const struct plan_look *look,
     plan_sample_close(&job.before.partitioner);
     plan_sample_close(&job.after.partitioner);
     plan_sample_end(&job.sample);
+}
+
+struct plan_spread plan_keys_spread(const struct plan_look *look,
+                                    const struct look_topic *used,
+                                    size_t topics)
+{
+    int32_t count = used->topic->partitions_count;
+    struct plan_item unused = {0};
+    struct keys_job job = {.sample = plan_sample_begin(look, used),
+                           .item = &unused,
+                           .before.partitions = count,
+                           .after.partitions = count};
+
+    if (job.sample.records > 0 &&
+        plan_sample_open_stored(&job.sample, used->topic->partitioner, count,
+                                &job.after.partitioner)) {
+        plan_sample_read(&job.sample, topics, keys_take_batch, &job);
+    }
+    plan_sample_close(&job.after.partitioner);
+    plan_sample_end(&job.sample);
+    return key_spread_finish(&job.spread);
 }
 
 static void keys_report_trial(const struct keys_job *job, bool may_quote,

@@ -131,6 +131,15 @@ void plan_loss_sum(struct plan_loss *all, struct arena *arena);
 void plan_keys_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
+/* Runs the topic's stored partitioner on its latest records. */
+struct plan_spread plan_keys_spread(const struct plan_look *look,
+                                    const struct look_topic *used,
+                                    size_t topics);
+/* plan_usage.c: asks the brokers about the partitions of some topics, and calls
+ * `each` for them, in no order. topics: of struct topic. */
+void plan_usage_each(struct plan_look *look, const struct map *topics,
+                     void (*each)(void *arg, const struct look_topic *used),
+                     void *arg);
 /* Sets item->topic.shares of a partitioner or a shadow, and adds warnings. */
 void plan_keys_try(const struct plan_look *look, const struct principal *caller,
                    const struct look_topic *used, size_t items,

@@ -7,7 +7,10 @@
 
 #include "config/plan/exposure_core.h"
 #include "config/plan/plan_zeros.h"
+#include "config/plan/plan_private.h"
 #include "config/plan/policy_loss_core.h"
+#include "config/plan/streams_apps_core.h"
+#include "base/array.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "metadata/state/readers_core.h"
@@ -433,10 +436,31 @@ static void usage_take_member(void *arg, const struct jsontree *row)
     }
 }
 
+/* streams: from streams_apps_find(). */
+static void usage_count_keys(struct usage *usage, const struct look_topic *used,
+                             size_t topics, const struct map *streams,
+                             struct arena *arena)
+{
+    struct plan_topic *found =
+        &(used->partitioner != NULL ? used->partitioner : used->growth)->topic;
+    struct topic_settings after =
+        config_changes_apply(&usage->changes, used->topic->name);
+
+    plan_keys_count(usage->look, used, topics, arena);
+    found->is_compacted = (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+    for (const struct streams_app *app = map_find(streams, used->topic->name);
+         app != NULL && found->spread.stray > 0; app = app->next) {
+        *ARRAY_PUSH_LEAN(arena, found->streams, found->streams_count) =
+            arena_str(arena, app->group_id);
+    }
+    plan_sort_names(found->streams, found->streams_count);
+}
+
 static void usage_read_records(struct usage *usage, struct arena *arena)
 {
     size_t losing = 0;
     size_t moving = 0;
+    struct map streams = {0};
     struct str name;
     size_t at = 0;
     void *value;
@@ -446,6 +470,9 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
 
         losing += usage_loses_records(used);
         moving += used->growth != NULL || used->partitioner != NULL;
+    }
+    if (moving > 0) {
+        streams_apps_find(&usage->look->state, &usage->arena, &streams);
     }
     if (losing > 0) {
         /* Without an answer, only the groups with offsets are named. */
@@ -465,10 +492,11 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
             plan_loss_count(usage->look, used, losing, arena);
         }
         if (used->growth != NULL || used->partitioner != NULL) {
-            plan_keys_count(usage->look, used, moving, arena);
+            usage_count_keys(usage, used, moving, &streams, arena);
         }
         map_fini(&used->groups);
     }
+    map_fini(&streams);
 }
 
 static void usage_try(struct usage *usage, struct plan_item *items,
@@ -510,6 +538,28 @@ static void usage_try(struct usage *usage, struct plan_item *items,
     }
     dataflow_fini(&after.flow);
     policy_loss_close(&rights);
+}
+
+void plan_usage_each(struct plan_look *look, const struct map *topics,
+                     void (*each)(void *arg, const struct look_topic *used),
+                     void *arg)
+{
+    struct usage usage = {.look = look};
+    struct str name;
+    void *topic;
+
+    for (size_t at = 0; map_next(topics, &at, &name, &topic);) {
+        (void)usage_add(&usage, topic);
+    }
+    if (map_count(topics) > 0) {
+        usage_ask_partitions(&usage);
+    }
+    for (size_t at = 0; map_next(topics, &at, &name, &topic);) {
+        each(arg, usage_add(&usage, topic));
+    }
+    map_fini(&usage.topics);
+    map_fini(&usage.disks);
+    arena_reset(&usage.arena);
 }
 
 void plan_look_at_usage(struct plan_look *look, struct plan_item *items,

@@ -39,6 +39,70 @@ static void warnings_add_keys(struct plan_warnings *list,
     }
 }
 
+struct str plan_streams_text(const struct str *groups, size_t count,
+                             struct arena *arena)
+{
+    size_t shown = MIN(count, (size_t)PLAN_GROUPS_SHOWN);
+    struct str text = str_of(count == 1 ? "the Kafka Streams group"
+                                        : "the Kafka Streams groups");
+
+    for (size_t i = 0; i < shown; i++) {
+        text = arena_printf(arena, "%s%s \"%s\"", text.ptr, i == 0 ? "" : ",",
+                            value_escape(arena, groups[i]).ptr);
+    }
+    return shown == count ? text
+                          : arena_printf(arena, "%s and %zu more", text.ptr,
+                                         count - shown);
+}
+
+/* What readers rely on, and would lose. */
+static void warnings_add_readers(struct plan_warnings *list,
+                                 const struct plan_topic *topic,
+                                 struct arena *arena)
+{
+    const struct plan_spread *spread = &topic->spread;
+
+    if (topic->is_compacted && topic->keys_moved > 0) {
+        warnings_add(list, arena,
+                     STR_LIT("the topic is compacted, so the old and deleted "
+                             "values of moved keys would stay in their former "
+                             "partitions: copy the records to a new topic "
+                             "instead"));
+    }
+    if (spread->split > 0) {
+        warnings_add(
+            list, arena,
+            arena_printf(arena,
+                         "%d of the last %d keys would lie in several "
+                         "partitions, so readers could get a key's records out "
+                         "of order: place by the key, or by a field that is "
+                         "the same in all its records",
+                         spread->split, spread->keys));
+    }
+    if (spread->apart > 0) {
+        warnings_add(
+            list, arena,
+            arena_printf(arena,
+                         "the deletions of %d key%s would lie apart from their "
+                         "values, so readers could keep deleted keys: a "
+                         "tombstone has no fields, so place by the key",
+                         spread->apart, spread->apart == 1 ? "" : "s"));
+    }
+    if (topic->streams_count > 0) {
+        warnings_add(
+            list, arena,
+            arena_printf(
+                arena,
+                "%d of the last %d keys would not lie where Java's clients put "
+                "them, so joins and aggregations by key could be wrong in %s: "
+                "%s",
+                spread->stray, spread->keys,
+                plan_streams_text(topic->streams, topic->streams_count, arena)
+                    .ptr,
+                PLAN_STREAMS_REMEDY));
+    }
+}
+
 /* "; not read by the groups billing (100), audit (7)" */
 static const char *plan_unread_text(const struct plan_loss *loss,
                                     struct arena *arena)
@@ -119,6 +183,7 @@ struct plan_warnings plan_warnings_of(const struct plan_item *item,
     struct plan_warnings list = {0};
 
     warnings_add_keys(&list, item, arena);
+    warnings_add_readers(&list, &item->topic, arena);
     for (size_t i = 0; i < item->warnings_count; i++) {
         warnings_add(&list, arena, value_escape(arena, item->warnings[i]));
     }

@@ -16,4 +16,12 @@ struct plan_warnings plan_warnings_of(const struct plan_item *item,
 /* "100 records", "at least 7 records". In the arena. */
 const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena);
 
+#define PLAN_STREAMS_REMEDY                                                    \
+    "call repartition() on the stream of this topic, or use the partitioner "  \
+    "murmur2"
+
+/* the Kafka Streams groups "a", "b" */
+struct str plan_streams_text(const struct str *groups, size_t count,
+                             struct arena *arena);
+
 #endif

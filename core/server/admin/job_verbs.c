@@ -29,7 +29,8 @@ static void job_start_export(struct admin_call *call)
 
 static void job_start_doctor(struct admin_call *call)
 {
-    static const struct job_member members[] = {{"listeners", JOB_FLAG}, {0}};
+    static const struct job_member members[] = {
+        {"listeners", JOB_FLAG}, {"keys", JOB_FLAG}, {0}};
     static const struct job_kind kind = {.members = members, .gives_way = true};
 
     job_start(call, &kind);
@@ -423,7 +424,8 @@ const struct admin_verb admin_job_verbs[] = {
      job_start_export, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
     {"doctor",
      "Runs the checks of `tidemark doctor` that ask this broker; with "
-     "\"listeners\", those that connect to its advertised addresses.",
+     "\"listeners\", those that connect to its advertised addresses; with "
+     "\"keys\", the one that reads records.",
      job_start_doctor, ADMIN_UNRELAYED,
      ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
     {"records",

@@ -4,7 +4,7 @@
 #ifndef CLI_OPS_DOCTOR_H
 #define CLI_OPS_DOCTOR_H
 
-#include "base/arena.h"
+#include "base/jsontree.h"
 #include "tools/cluster/doctor_reach.h"
 
 enum doctor_status {
@@ -15,7 +15,8 @@ enum doctor_status {
 };
 
 struct doctor_finding {
-    /* "server", "advertised", "cluster", "tls", "groups", "partitioners" */
+    /* "server", "advertised", "cluster", "tls", "groups", "partitioners",
+     * "keys" */
     const char *check;
     enum doctor_status status;
     struct str text;
@@ -70,6 +71,9 @@ bool doctor_check_stall(struct doctor *doctor, const char *folder);
 void doctor_check_certificates(struct doctor *doctor, const char *folder);
 /* Passes on the brokers' advice about partitioners that split batches badly. */
 void doctor_check_partitioners(struct doctor *doctor, const char *folder);
+/* Whether keys lie where Kafka Streams and the readers of tables look for them.
+ * Says nothing if they do. place: as for ask(). */
+void doctor_check_keys(struct doctor *doctor, const char *place);
 
 /* HOST:PORT of the broker of that data folder, in the doctor's arena; null if
  * it does not run. */
@@ -78,9 +82,10 @@ struct str doctor_read_address(struct doctor *doctor, char *folder);
 void doctor_find_server(struct doctor *doctor, char *folder);
 
 /* For the verb `doctor`: prints the findings about the broker of that data
- * folder as `doctor --json` does. of_listeners: only the checks that connect to
- * its listeners; otherwise only the others. Returns an exit code. */
-int doctor_in_job(char *folder, bool of_listeners);
+ * folder as `doctor --json` does. The request's member "listeners" selects the
+ * checks that connect to its listeners, and "keys" the check that reads
+ * records. Without them, all other checks run. Returns an exit code. */
+int doctor_in_job(char *folder, const struct jsontree *request);
 
 /* Tells a finding. Texts: in the arena, or constant. */
 void doctor_tell(struct doctor *doctor, const char *check,

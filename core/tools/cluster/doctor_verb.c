@@ -120,6 +120,10 @@ static void doctor_check_place(struct doctor *doctor, char *place,
                     STR_NULL);
     } else if (doctor_check_groups(doctor, place, cluster)) {
         doctor_check_partitioners(doctor, place);
+        /* The console asks often, and this check reads records. */
+        if (!ask_is_in_job()) {
+            doctor_check_keys(doctor, place);
+        }
     }
 }
 
@@ -218,7 +222,7 @@ static struct doctor doctor_for(struct doctor_out *out)
                            .arg = out};
 }
 
-int doctor_in_job(char *folder, bool of_listeners)
+int doctor_in_job(char *folder, const struct jsontree *request)
 {
     struct doctor doctor = doctor_for(&(struct doctor_out){.json = true});
     char cluster[DOCTOR_CLUSTER_ID_BYTES] = "";
@@ -228,8 +232,10 @@ int doctor_in_job(char *folder, bool of_listeners)
             doctor_take_cluster, cluster, &why)) {
         return cli_failed(&why);
     }
-    if (of_listeners) {
+    if (jsontree_member(request, "listeners")->whole != 0) {
         doctor_check_listeners(&doctor, folder);
+    } else if (jsontree_member(request, "keys")->whole != 0) {
+        doctor_check_keys(&doctor, folder);
     } else {
         doctor_check_place(&doctor, folder, str_of(cluster));
     }

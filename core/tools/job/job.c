@@ -133,8 +133,7 @@ static void job_limit(const struct job *job)
 
 static int job_doctor(struct job *job)
 {
-    return doctor_in_job(
-        job->folder, jsontree_member(job->request, "listeners")->whole != 0);
+    return doctor_in_job(job->folder, job->request);
 }
 
 static int job_consequences(struct job *job)
