@@ -178,7 +178,9 @@ static void steps_change_prepared(struct plugin_attach *attach)
 }
 
 /* Stores the partitioner's source and its internal topics, which changes no
- * record's place. Then one command adds the partitions and attaches it. */
+ * record's place. Then one command adds the partitions and attaches it. Neither
+ * step gets has_changed: added partitions cannot be undone, so steps_confirm()
+ * must leave their partitioner too. */
 static void steps_change_both(struct steps_change *own)
 {
     own->is_joining = true;

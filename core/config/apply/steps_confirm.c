@@ -137,13 +137,12 @@ static void confirm_keep_pairs(const struct steps_confirm *confirm)
     map_fini(&undos);
 }
 
-/* Whether the step has changed its plugins, and has failed afterwards. Added
- * partitions cannot be undone, so their partitioner stays too. */
+/* Whether the step has changed its plugins, and has failed afterwards. */
 static bool confirm_must_undo(const struct steps_confirm *confirm, size_t i)
 {
     const struct step *step = &confirm->run->steps[i];
 
-    return step->has_changed && step->err != ERR_NONE && !step->is_joined &&
+    return step->has_changed && step->err != ERR_NONE &&
            step_has_plugins(&confirm->undos[i]);
 }
 

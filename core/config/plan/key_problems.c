@@ -12,8 +12,8 @@
 
 /* All tables share these limits. */
 enum {
-    TABLES_RECORDS = 400000,
-    TABLES_BYTES = 64 << 20,
+    TABLES_RECORDS = 200000,
+    TABLES_BYTES = 32 << 20,
     TABLE_END_RECORDS_MIN = 20, /* at each end of a partition */
 };
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from applying import SecureSite
 from calls import append, commit, create
 from commands import doctor
 from group_calls import enter, leave, subscription
@@ -157,6 +158,17 @@ def test_doctor_reads_both_ends_and_spares_keys_that_moved_cleanly(site):
     assert "(a deletion for 1)" in text
     site.apply(topic("config = { ['cleanup.policy'] = 'delete' }", 100))
     assert key_problems(site, 0) == []
+
+
+def test_doctor_checks_keys_from_another_machine(start_broker, tmp_path):
+    site = SecureSite(start_broker, tmp_path, topic(COMPACT) + """security = {
+      users = { shop = { password = secret("file:shop.pw") } }, acls = {
+      { principal = "User:shop", cluster = true, allow = "alter" },
+      { principal = "User:shop", topic = "t", allow = "read" } } }""")
+    for partition in 0, 1:
+        site.run("produce", "t", "--key", "k", "--partition", partition, "v")
+    site.add_runner()
+    assert "1 of 1 sampled keys has an old" in site.remote("doctor", code=1)
 
 
 def test_tenant_warns_until_the_file_says_who_may_use_pinned_partitions(site):

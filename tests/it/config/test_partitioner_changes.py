@@ -209,3 +209,30 @@ def test_partitions_are_not_added_without_their_partitioner(site):
     assert "has changed since the plan" in str(answers)
     assert site.rows("sql", "select partitions from topics "
                      "where name = 't'") == [{"partitions": 4}]
+
+
+def test_a_late_failure_brings_no_old_rule_to_the_new_partitions(site):
+    """The load before the change is told generation 1."""
+    site.apply(SIMPLE)
+    (site.path / "plugins/last.lua").write_text("""return { api = 1,
+      deterministic = 'key', partition = function() end,
+      init = function(_, env) assert(env.generation == 1, 'late') end }""")
+    (site.path / "config.lua").write_text(SIMPLE.replace(
+        "= 4", "= 5, config = { ['cleanup.policy'] = 'compact' }"))
+    assert "it stays attached" in site.run("apply", "--yes", code=1)
+
+
+def test_a_partitioner_is_loaded_again_before_it_sees_more_partitions(site):
+    site.apply(SIMPLE, last="""local count
+      return { api = 1,
+        init = function(_, env) count = env.partitions end,
+        partition = function(key, all) return count == #all and 1 or 2 end }""")
+    with site.connect() as raw, site.connect() as admin:
+        for count in range(5, 45):
+            grower = threading.Thread(target=admin.call, args=(
+                "CreatePartitions", 3), kwargs={"TimeoutMs": 10000, "Topics": [
+                    {"Name": "t", "Count": count, "Assignments": None}]})
+            grower.start()
+            while grower.is_alive():
+                append(raw, "t", batch([b"v"]), partition=1)
+    assert {row["partition"] for row in site.read("t")} == {1}

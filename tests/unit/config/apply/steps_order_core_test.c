@@ -155,6 +155,18 @@ static void the_first_step_with_a_plugin_runs_before_the_others(void **state)
     EXPECT(steps, 0, "0|1 2");
 }
 
+static void partitions_wait_for_a_partitioner_that_is_refused(void **state)
+{
+    struct step steps[] = {topic(STEP_PARTITIONS, "a"), topic(STEP_ATTACH, "a"),
+                           topic(STEP_PARTITIONS, "b")};
+
+    steps[1].to.attach =
+        (struct plugin_attach_spec){.wanted.plugin = STR_LIT("mine")};
+    EXPECT(steps, NONE, "0 2|1");
+    steps[1].err = ERR_INVALID_CONFIG;
+    EXPECT(steps, NONE, "(0) 2|(1)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -164,6 +176,7 @@ int main(void)
         cmocka_unit_test(a_pipeline_runs_alone_and_needs_only_its_topics),
         cmocka_unit_test(defaults_change_between_sets_and_resets),
         cmocka_unit_test(the_first_step_with_a_plugin_runs_before_the_others),
+        cmocka_unit_test(partitions_wait_for_a_partitioner_that_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);
