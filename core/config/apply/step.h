@@ -35,8 +35,6 @@ struct step {
     /* Likewise, in a topic's STEP_PARTITIONS and in the STEP_ATTACH of its
      * partitioner: the other one. The earlier step makes both changes. */
     struct step *partner;
-    /* For steps_preflight(), where later runs make the rest of a topic. */
-    int32_t declared_partitions; /* 0 or less: the default */
     /* How the cluster was. */
     struct uuid topic_id; /* zero: the topic was not there yet */
     union {
@@ -59,6 +57,8 @@ struct step {
         struct plugin_attach_spec attach;
         struct plugin_attach_lineup lineup;
     } to;
+    /* For steps_preflight(), where later runs make the rest of a topic. */
+    int32_t declared_partitions; /* 0 or less: the default */
     /* The outcome. */
     bool is_over;
     bool is_left_out; /* an earlier step of its topic failed */

@@ -177,8 +177,9 @@ def test_plugins_and_their_errors_are_tables(start_broker, tmp_path):
                   " client_id, line, message, count from plugin_errors",
                   [("orders", 1, 0, "by-region", 1, "it", 2, "no region", 2)])
         delete(raw, "orders")
-    wait_rows(broker, "select topic from plugin_attachments", [])
-    assert select(broker, "select name from topics") == []
+    wait_rows(broker, "select name from topics", [])
+    assert select(broker, "select topic from plugin_attachments") == [
+        ("orders",)]  # for the next topic of that name
 
 
 def test_readers_beside_a_broker_that_writes_are_never_refused(start_broker):
