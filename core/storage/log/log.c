@@ -23,6 +23,8 @@ enum {
     LOG_HURRY_POLL_MS = 200,
     LOG_NAME_BYTES = 300,
     LOG_SMALL_INDEX_ENTRIES = 42, /* fit into one sector of 512 bytes */
+    LOG_SMALL_STATE_BYTES = 1024, /* is stored with each point */
+    LOG_STATE_GROWTH = 4, /* the log grows by so many times a larger state */
 };
 
 static void log_show_last_epoch(struct log *log);
@@ -391,9 +393,29 @@ static void log_spill(void *arg, int64_t base)
     }
 }
 
-/* Producers' state is stored with each point while it is small; a large one
- * less often, by its size in MiB. If unsynced batches have displaced the state
- * as of the point, the next sync stores the state as of the log's end. */
+uint64_t log_state_interval(const struct log *log)
+{
+    return log->state_bytes <= LOG_SMALL_STATE_BYTES
+               ? 0
+               : LOG_STATE_GROWTH * (uint64_t)log->state_bytes;
+}
+
+/* A start replays the batches behind the state, so a large state can wait until
+ * they outweigh it. It also waits a second for each MiB, as the loop encodes
+ * it.
+ */
+static bool log_state_is_due(const struct log *log, int64_t now_ms)
+{
+    struct view_mark from = log->state_mark;
+    struct view_mark to = log->flush.synced;
+
+    return now_ms - log->state_saved_ms >= (int64_t)(log->state_bytes >> 10) &&
+           (to.base != from.base || to.position < from.position ||
+            to.position - from.position >= log_state_interval(log));
+}
+
+/* If unsynced batches have displaced the state as of the point, the next sync
+ * stores the state as of the log's end. */
 static struct point_file *log_state(void *arg, int64_t offset)
 {
     struct log *log = arg;
@@ -401,8 +423,7 @@ static struct point_file *log_state(void *arg, int64_t offset)
     int64_t now_ms = env_now_ms(log->env);
     bool is_known;
 
-    if (log->state != LOG_OPEN ||
-        now_ms - log->state_saved_ms < (int64_t)(log->state_bytes >> 10)) {
+    if (log->state != LOG_OPEN || !log_state_is_due(log, now_ms)) {
         return NULL;
     }
     is_known = log_remembers_producers(log, offset);
@@ -411,6 +432,7 @@ static struct point_file *log_state(void *arg, int64_t offset)
     if (file != NULL) {
         log->state_bytes = file->count;
         log->state_saved_ms = now_ms;
+        log->state_mark = log->flush.synced;
     }
     if (!is_known) {
         flush_file(&log->flush, file);

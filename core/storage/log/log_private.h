@@ -168,6 +168,7 @@ struct log {
     int64_t room_until_ms;
     int64_t state_saved_ms; /* of producer-state, and how large it was */
     size_t state_bytes;
+    struct view_mark state_mark; /* the synced end at that time */
     /* Old segments wait for a sync that stores their producers' state. */
     bool drop_waits;
     bool holds_expired; /* see log_hold_expired() */
@@ -239,6 +240,8 @@ struct view_mark log_end_mark(const struct log *log);
 /* Whether all batches since offset 0 are so few that a stop need not store the
  * producers' state. */
 bool log_is_tiny(const struct log *log);
+/* The bytes by which the log grows before producer-state is stored again. */
+uint64_t log_state_interval(const struct log *log);
 /* Moves it, for readers too. */
 void log_set_end(struct log *log, int64_t offset);
 /* The invariants, with must(). */

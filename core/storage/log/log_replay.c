@@ -1,9 +1,9 @@
 /* log_replay.c - the producers' state, from what was stored of it and from the
  * batches that came after.
  *
- * Stored are: producer-state (at the flushed point, each second), and at rolls
- * and at a clean stop <offset>.producers (ours) and <offset>.snapshot (Kafka's,
- * less deep).
+ * Stored are: producer-state (at a flushed point; a large one at few of them),
+ * and at rolls and at a clean stop <offset>.producers (ours) and
+ * <offset>.snapshot (Kafka's, less deep).
  *
  * Happy path:
  * 1. List what is there. What is from above the log's end is removed: the log

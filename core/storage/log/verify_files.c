@@ -213,7 +213,8 @@ static void files_run(struct work *work)
 
 /* ---- on the owner loop ---- */
 
-/* Jobs that share barriers leave out a state that a few batches restore. */
+/* Jobs that share barriers leave out a state that a few batches restore, and a
+ * large state then waits for its next turn. */
 static bool files_may_lack_state(const struct log *log)
 {
     const struct flush *flush = &log->flush;
@@ -221,7 +222,7 @@ static bool files_may_lack_state(const struct log *log)
     if (flush->state.offset != flush->stored.offset) {
         return flush->stored.base == flush->state.base &&
                flush->stored.position - flush->state.position <
-                   POINT_REPLAY_BYTES;
+                   POINT_REPLAY_BYTES + log_state_interval(log);
     }
     return log->state_bytes == 0 && log->loaded.seal == SMALL_FILES_SEALED &&
            log_is_tiny(log);

@@ -423,6 +423,72 @@ static void a_copy_asks_again_for_the_producers_of_deleted_damage(void **state)
     }
 }
 
+enum { CROWD = 200, CROWD_FIRST = 100 };
+
+/* Appends a batch of BUSY, and waits for the point behind it. Returns the
+ * offset of producer-state. */
+static int64_t put_with_point(struct one_log *one, int32_t index)
+{
+    int64_t offset = -1;
+    char *bytes = NULL;
+    size_t count = 0;
+
+    (void)one_put(one, batch_of(BUSY, index));
+    simclock_run_for_ms(&one->clock, 2000);
+    assert_int_equal(small_files_load_state(one->disk,
+                                            ONE_FOLDER "/" NAMES_STATE, &offset,
+                                            &bytes, &count, NULL),
+                     ERR_NONE);
+    mem_free(bytes);
+    return offset;
+}
+
+static void start_crowded(struct one_log *one, uint64_t seed)
+{
+    one_init(one, seed);
+    one->config.segment_bytes = 1 << 20;
+    one_open(one, false);
+    for (int64_t i = 0; i < CROWD; i++) {
+        (void)one_put(one, batch_of(CROWD_FIRST + i, 0));
+    }
+}
+
+static void a_large_state_waits_until_the_log_has_outgrown_it(void **state)
+{
+    struct one_log one;
+    int64_t last = -1;
+    int saves = 0;
+
+    start_crowded(&one, 1);
+    for (int32_t i = 0; i < 500; i++) {
+        int64_t offset = put_with_point(&one, i);
+
+        saves += offset != last;
+        last = offset;
+    }
+    assert_in_range(saves, 3, 6); /* of 11 KB, for batches of 140 KB */
+    finish(&one);
+}
+
+static void a_start_replays_the_batches_behind_an_old_state(void **state)
+{
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        struct one_log one;
+        int32_t last = 20 + 25 * (int32_t)seed;
+
+        start_crowded(&one, seed);
+        for (int32_t i = 0; i <= last; i++) {
+            (void)put_with_point(&one, i);
+        }
+        crash(&one, seed);
+        assert_int_equal(remembered(&one, BUSY, last), (CROWD + last) * COUNT);
+        for (int64_t i = 0; i < CROWD; i++) {
+            assert_int_equal(remembered(&one, CROWD_FIRST + i, 0), i * COUNT);
+        }
+        finish(&one);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -438,6 +504,8 @@ int main(void)
         cmocka_unit_test(a_restart_forgets_the_producers_of_the_old_log),
         cmocka_unit_test(a_crash_leaves_the_producers_or_the_need_for_them),
         cmocka_unit_test(a_copy_asks_again_for_the_producers_of_deleted_damage),
+        cmocka_unit_test(a_large_state_waits_until_the_log_has_outgrown_it),
+        cmocka_unit_test(a_start_replays_the_batches_behind_an_old_state),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
