@@ -29,11 +29,12 @@ HOT := $(addprefix base/,arena array budget map mem str) \
     $(addprefix gen/wire/,apis copies header parts produce receipts) \
     $(addprefix io/loop/,call env flow loop watch) $(addprefix io/net/,block conn conn_about conn_in conn_out) \
     $(addprefix storage/log/,flush% log log_append log_txn retain_core segment view) \
-    storage/files/epochs_core storage/producer/producer_state_core $(addprefix storage/wal/,wal wal_writer %_core) \
+    storage/files/epochs_core $(addprefix storage/producer/producer_,state_core table_core) \
+    $(addprefix storage/wal/,wal wal_writer %_core) \
     metadata/model/topic_trie metadata/state/image \
     $(addprefix cluster/replica/,replica replica_append replica_core replica_retain replica_role replicas) \
     $(addprefix plugin/route/,cut_core delivery homes lane_host lane_host_effects lane_effects_core \
-        lane_client_core lane_part_core linger_core receipt_core route) \
+        lane_admit_core lane_client_core lane_part_core linger_core receipt_core route) \
     $(addprefix server/api/,api authorize client_quota dispatch lookup produce produce_order)
 $(filter $(HOT:%=$(OBJ)/%.o),$(OBJECTS)): private TUNE += $(if $(LTO),$(LTO) -ffat-lto-objects)
 

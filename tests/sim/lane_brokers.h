@@ -199,6 +199,12 @@ static bool may_begin(const struct leader *leader)
            (w.bug == BUG_TAIL || log->stale.count + journal->stale.count == 0);
 }
 
+static bool home_takes_writes(const void *arg, struct receipt_home home)
+{
+    (void)arg;
+    return !w.logs[home_index(home)].is_known_full;
+}
+
 static void leader_begin(struct leader *leader)
 {
     const struct producer_state *state = &w.logs[leader->partition].state;
@@ -211,6 +217,9 @@ static void leader_begin(struct leader *leader)
     options.partition = leader->partition;
     options.expiration_ms = EXPIRATION_MS;
     options.saves_runs = true;
+    options.memory = &w.memory;
+    options.entries_free = 0;
+    options.homes.takes_writes = home_takes_writes;
     options.note_bytes = 1 + (uint32_t)below(400);
     options.journal_bytes = 200 + below(2000);
     leader->lane = lane_open(&options);

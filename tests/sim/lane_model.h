@@ -59,6 +59,7 @@ enum fault {
     FAULT_EXPIRY,     /* the delivery time-out of a client */
     FAULT_DISCONNECT, /* unread requests may still arrive */
     FAULT_FULL,       /* a log or a journal takes no writes for a while */
+    FAULT_MEMORY,     /* limits.producer_memory is used up for a while */
     FAULT_ELECTION,
     FAULT_CRASH,   /* of all brokers */
     FAULT_SILENCE, /* clients pause until ids may have expired */
@@ -214,6 +215,7 @@ struct part_log {
     struct producer_state state;
     int64_t expired_ms; /* when a copy last forgot ids */
     bool is_full;
+    bool is_known_full; /* by the lanes */
     bool is_deleted;
     struct tail stale;
     int waiters_count;
@@ -312,6 +314,7 @@ static struct world {
     int64_t now_ms;
     long steps;
     int64_t last_id;
+    struct producer_memory memory; /* of the lanes */
     struct client clients[CLIENTS];
     struct stream streams[STREAMS];
     struct part_log logs[HOMES];

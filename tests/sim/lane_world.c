@@ -146,11 +146,12 @@ static void inject_fault(void)
     bool has_stale = journal->stale.count + w.logs[lane].stale.count > 0;
 
     if (below(60) == 0) {
-        w.logs[home].is_full = false;
+        w.logs[home].is_full = w.logs[home].is_known_full = false;
         journal->is_full = false;
     } else if (fault(FAULT_FULL, 600)) {
         say("home %d is full", home);
         w.logs[home].is_full = true;
+        w.logs[home].is_known_full = chance(50);
     } else if (fault(FAULT_FULL, 1500)) {
         journal->is_full = true;
     } else if (fault(FAULT_ELECTION, has_stale ? 150 : 600)) {
@@ -163,6 +164,17 @@ static void inject_fault(void)
         w.is_silent = true;
     } else if (fault(FAULT_DELETION, 10000)) {
         w.logs[LANES].is_deleted = true;
+    }
+}
+
+static void change_memory(void)
+{
+    if (below(200) == 0) {
+        w.memory.budget.limit_bytes = UINT64_MAX;
+    } else if (fault(FAULT_MEMORY, 1500)) {
+        say("memory is short");
+        w.memory.budget.limit_bytes =
+            producer_memory_used(&w.memory) * (4 + below(2)) / 4;
     }
 }
 
@@ -191,6 +203,7 @@ static void step(void)
     w.steps++;
     w.now_ms++;
     inject_fault();
+    change_memory();
     if (!w.has_crashed) {
         client_step(&w.clients[below(CLIENTS)]);
     }
@@ -216,6 +229,7 @@ static void world_init(void)
     static const uint64_t rates[] = {0, 1, 2, 5};
 
     w.now_ms = 1000;
+    budget_init(&w.memory.budget, UINT64_MAX);
     for (int i = 0; i < FAULT_COUNT; i++) {
         w.rates[i] = rates[below(ARRAY_COUNT(rates))];
     }

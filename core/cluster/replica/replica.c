@@ -63,6 +63,8 @@ static struct replica *replica_new(const struct replica_options *options)
     }
     producer_state_init(&replica->producers, REPLICA_PRODUCER_EXPIRATION_MS);
     replica->producers.limit = options->producers_max;
+    replica->producers.memory = options->producer_memory;
+    replica->producers.keeps_recent = options->has_plugins;
     return replica;
 }
 
@@ -146,7 +148,8 @@ enum err replica_open(const struct replica_options *options,
         replica_lead_alone(replica, options->leader_epoch);
     }
     replica_watch_disk(replica);
-    if (log_end_offset(replica->log) > log_start_offset(replica->log)) {
+    if (log_end_offset(replica->log) > log_start_offset(replica->log) ||
+        producer_state_is_large(&replica->producers)) {
         replica_want_retention(replica);
     }
     *out = replica;
@@ -208,6 +211,7 @@ void replica_close(struct replica *replica, bool removing,
     }
     replica_dismiss(replica); /* appends that are being written end later */
     env_timer_stop(replica->env, &replica->retention);
+    env_timer_stop(replica->env, &replica->shed);
     env_timer_stop(replica->env, &replica->appends_tick);
     watch_cancel(&replica->flushed);
     if (removing) {
@@ -241,6 +245,16 @@ void replica_set_full(struct replica *replica, bool is_full)
 bool replica_is_full(const struct replica *replica)
 {
     return atomic_load_explicit(&replica->is_full, memory_order_relaxed);
+}
+
+void replica_note_producer_wait(struct replica *replica)
+{
+    atomic_store(&replica->producer_wait_ms, env_now_ms(replica->env));
+}
+
+int64_t replica_producer_wait_ms(const struct replica *replica)
+{
+    return atomic_load(&replica->producer_wait_ms);
 }
 
 const struct producer_state *replica_producers(const struct replica *replica)

@@ -20,6 +20,7 @@ struct wakeup;
 struct gate_joiner;
 struct gate_request;
 struct loss_checker;
+struct producer_memory;
 struct replica;
 struct replication;
 struct topic;
@@ -46,7 +47,9 @@ struct replica_options {
     int32_t leader_epoch;
     struct log_config config;
     int64_t retention_check_ms;
-    uint32_t producers_max;    /* idempotent ones to remember; 0: any number */
+    uint32_t producers_max; /* idempotent ones to remember; 0: any number */
+    struct producer_memory *producer_memory; /* borrowed; NULL: no limit */
+    bool has_plugins;          /* its topic; so it keeps all recent producers */
     struct wall *wall;         /* retention's clock; borrowed */
     struct wakeup *traffic;    /* replicas_traffic_wakeup(); may be NULL */
     struct wal *wal;           /* of the owner loop; borrowed; may be NULL */
@@ -153,6 +156,10 @@ struct replica_guest *replica_guest(const struct replica *replica);
 void replica_set_full(struct replica *replica, bool is_full);
 /* Any loop. Then nobody reads on from a client that sends to it. */
 bool replica_is_full(const struct replica *replica);
+/* Owner loop. The guest has refused a producer for lack of memory. */
+void replica_note_producer_wait(struct replica *replica);
+/* Any loop. When that happened last, as env_now_ms(); 0: never. */
+int64_t replica_producer_wait_ms(const struct replica *replica);
 /* Owner loop. What the log knows of its producers. */
 const struct producer_state *replica_producers(const struct replica *replica);
 

@@ -314,6 +314,12 @@ struct gate_joiner *replica_manager_joiner(struct replica_manager *manager)
     return &manager->joiner;
 }
 
+struct producer_memory *
+replica_manager_producer_memory(const struct replica_manager *manager)
+{
+    return manager->options.producer_memory;
+}
+
 int32_t replica_manager_open_count(const struct replica_manager *manager)
 {
     return manager->open_count;

@@ -23,6 +23,7 @@ struct replica_manager_options {
     int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
     uint32_t disk_threads;  /* 0: unknown */
     uint32_t producers_max; /* that a partition remembers; 0: any number */
+    struct producer_memory *producer_memory; /* borrowed; NULL: no limit */
     uint64_t reserve_bytes; /* appends are refused when less disk is free */
     /* A log has failed, and the node cannot go on. Any loop. */
     void (*failed)(void *arg, const struct why *why);
@@ -46,6 +47,9 @@ void replica_manager_watch_damage(struct replica_manager *manager,
 struct gate_joiner *replica_manager_joiner(struct replica_manager *manager);
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
+/* That of its options. */
+struct producer_memory *
+replica_manager_producer_memory(const struct replica_manager *manager);
 /* For a stop that runs out of time: the logs close all at once, and stay
  * unsealed (storage/log/log_hurry.h). */
 void replica_manager_hurry(struct replica_manager *manager);

@@ -174,6 +174,8 @@ static void load_run(struct call *call)
         .wal = wals_here(part->manager->wals),
         .parent = &part->manager->log_names,
         .producers_max = options->producers_max,
+        .producer_memory = options->producer_memory,
+        .has_plugins = topic_has_plugins(part->topic),
         .clean = controller_was_clean(part->manager->controller),
         .is_new = part->is_new,
         .start = part->topic->partitions[part->partition].start,

@@ -91,6 +91,8 @@ struct replica {
     struct waiter flushed;
     int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
     struct env_timer retention;
+    struct env_timer shed; /* see producer_state_shed() */
+    bool is_shed_set;
     struct loss_checker *checker;
     int64_t checked_end; /* this leader may delete the records below it */
     int64_t check_at_ms; /* no check begins earlier; INT64_MAX: one runs */
@@ -116,6 +118,7 @@ struct replica {
     enum mirror_state mirror; /* of its topic */
     _Atomic bool is_sealed;
     _Atomic bool is_full; /* the guest */
+    _Atomic int64_t producer_wait_ms;
     void (*closed)(void *arg);
     void *closed_arg;
     struct env_fence fence;

@@ -1,4 +1,5 @@
-/* replica_retain.c - the timer for retention, compaction and idle files.
+/* replica_retain.c - the timers for retention, compaction, idle files and the
+ * memory of producers.
  *
  * Leaders and followers each run it on their own log. An idle log has none. */
 #include "cluster/replica/replica_private.h"
@@ -75,8 +76,30 @@ void replica_continue_retention(struct replica *replica, int64_t pause_ms)
     replica_retain_in(replica, pause_ms + RETAIN_PAUSE_MS);
 }
 
+/* An idle log must free its memory too, because other topics may need it. */
+static void replica_want_shed(struct replica *replica)
+{
+    if (!replica->is_shed_set && producer_state_is_large(&replica->producers) &&
+        atomic_load(&replica->open)) {
+        replica->is_shed_set = true;
+        env_timer_set(replica->env, &replica->shed, PRODUCER_SHED_MS);
+    }
+}
+
+static void replica_shed(struct env_timer *timer)
+{
+    struct replica *replica = container_of(timer, struct replica, shed);
+
+    producer_state_shed(
+        &replica->producers,
+        env_expiry_time(replica->env, wall_look(replica->wall, replica->env)));
+    replica->is_shed_set = false;
+    replica_want_shed(replica);
+}
+
 void replica_want_retention(struct replica *replica)
 {
+    replica_want_shed(replica);
     replica_retain_in(replica, replica->retention_check_ms);
 }
 
@@ -109,6 +132,7 @@ static void replica_deliver_read(struct mail *mail)
 void replica_retain_init(struct replica *replica)
 {
     replica->retention_at_ms = INT64_MAX;
+    replica->shed.fire = replica_shed;
     replica->was_read.deliver = replica_deliver_read;
 }
 

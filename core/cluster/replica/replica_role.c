@@ -253,6 +253,7 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         partition = &topic->partitions[replica->partition];
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
+        replica->producers.keeps_recent = topic_has_plugins(topic);
         replica->mirror = (enum mirror_state)topic->settings.mirror;
         replica->is_sealed = replica->mirror == MIRROR_ADOPTING &&
                              log_next_offset(replica->log) == 0;

@@ -326,6 +326,7 @@ struct settings {
         uint32_t partitions_per_topic;
         uint32_t partitions; /* of the whole broker */
         uint32_t producers;  /* idempotent ones, of one partition */
+        uint64_t producer_memory_bytes;
         uint32_t groups;
         uint32_t transactional_ids;
         uint32_t transactional_id_bytes;

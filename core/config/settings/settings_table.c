@@ -227,7 +227,13 @@ const struct setting settings_scalars[] = {
             NULL, "1000",
             "Largest number of idempotent producers that a partition remembers "
             "to detect duplicates. It forgets the one that was silent "
-            "longest."),
+            "longest. Topics with plugins remember more, within "
+            "`limits.producer_memory`."),
+    SETTING("limits.producer_memory", MEMORY, limits.producer_memory_bytes,
+            "25%", MIB, INT64_MAX, NULL, "2GiB",
+            "Memory for the idempotent producers of topics with plugins, which "
+            "are remembered for at least 15 minutes. From three quarters on, "
+            "new producers of these topics wait."),
     SETTING("limits.groups", INT, limits.groups, "50000", 1, MILLION, NULL,
             "1000", "Largest number of consumer groups and share groups."),
     SETTING("limits.transactional_ids", INT, limits.transactional_ids,

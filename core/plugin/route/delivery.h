@@ -88,8 +88,8 @@ void delivery_listen(struct route *route);
 
 /* --- private to delivery*.c --- */
 
-/* The kinds of calls on a PARTS link beside BUNDLE_KIND, and the version of
- * their bodies. */
+/* The kinds of calls on a PARTS link beside BUNDLE_KIND and DRAIN_KIND, and the
+ * version of their bodies. */
 enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1 };
 enum { DELIVERY_VERSION = 0 };
 

@@ -3,6 +3,7 @@
 #include "plugin/route/delivery.h"
 
 #include "base/mem.h"
+#include "plugin/route/drain.h"
 #include "wire/batch.h"
 #include "wire/parts.h"
 
@@ -261,6 +262,8 @@ static void delivery_receive(void *route, struct mesh_request *request)
     request->gone = delivery_gone;
     if (request->kind == BUNDLE_KIND) {
         delivery_receive_bundle(route, request);
+    } else if (request->kind == DRAIN_KIND) {
+        drain_receive(route_drain_state(route), request);
     } else {
         delivery_receive_one(route, request);
     }

@@ -124,6 +124,33 @@ static bool home_locate(const struct home *home, struct delivery_target *to)
     return topic != NULL || (own != NULL && topic_has_dead_letters(own));
 }
 
+/* With nothing in flight after its pause, a home needs a new batch to show that
+ * it works again. */
+static bool home_keeps_failing(const struct home *home)
+{
+    return home != NULL && home->pause_ms == HOMES_PAUSE_MS_MAX &&
+           (home->is_paused || !list_is_empty(&home->flight));
+}
+
+bool homes_takes_writes(const struct homes *homes, struct receipt_home address)
+{
+    const struct image *image = route_image(homes->options.route);
+    const struct topic *topic =
+        image_find_topic_id(image, homes->options.lane.topic_id);
+    const struct topic_partition *partition;
+
+    if (!uuid_is_zero(address.topic)) {
+        topic = homes_find_dead_letters(image, topic, address.partition);
+    }
+    if (topic == NULL || address.partition >= topic->partitions_count) {
+        return true; /* homes_send() deals with a deleted home */
+    }
+    partition = &topic->partitions[address.partition];
+    return topic_partition_is_writable(partition) &&
+           brokers_is_live(image->brokers, partition->leader) &&
+           !home_keeps_failing(*homes_find(homes, address));
+}
+
 static void home_watch(struct home *home)
 {
     struct homes *homes = home->homes;

@@ -52,6 +52,10 @@ const struct topic *homes_find_dead_letters(const struct image *image,
 struct homes *homes_open(const struct homes_options *options);
 /* Parts in flight get their done now or later. Not from within a callback. */
 void homes_close(struct homes *homes);
+/* False if the metadata says that the home has no leader, too few in-sync
+ * replicas, or a leader that is stopping; or if parts for it have been failing
+ * for over a second. */
+bool homes_takes_writes(const struct homes *homes, struct receipt_home address);
 /* Calls part->done once, perhaps at once. batch: borrowed until then. */
 void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part);

@@ -45,6 +45,7 @@ struct job *job_new(struct lane_host *host, struct route_append *asker,
         .begins_at_zero =
             asker->gate_request != NULL && asker->gate_request->may_add,
         .may_retry_late = asker->may_retry_late,
+        .is_detached = !topic_has_plugins(topic),
     };
     list_init(&job->node);
     list_init(&job->result.node);

@@ -128,10 +128,15 @@ void lane_check(const struct lane *lane)
     void *value;
     size_t at = 0;
     uint64_t bytes = 0;
+    int64_t pairs = 0;
 
     while (map_next(&lane->clients, &at, &key, &value)) {
-        lane_check_client(lane, value);
+        const struct lane_client *client = value;
+
+        lane_check_client(lane, client);
+        pairs += client->pairs;
     }
+    must(lane->pairs == pairs);
     list_each(node, &lane->requests)
     {
         bytes += container_of(node, struct lane_request, node)->bytes;

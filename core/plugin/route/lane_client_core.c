@@ -23,6 +23,7 @@ struct lane_client *lane_client_add(struct lane *lane, int64_t id)
     list_push(&lane->idle, &client->idle);
     list_push(&lane->noted, &client->note);
     must(map_put(&lane->clients, str_sub(&id, sizeof(id)), client) == NULL);
+    lane_admit_charge(lane, 1, 0);
     return client;
 }
 
@@ -65,35 +66,15 @@ void lane_client_forget(struct lane *lane, struct lane_client *client)
     (void)map_remove(&lane->clients, str_sub(&client->id, sizeof(client->id)));
     list_remove(&client->idle);
     list_remove(&client->note);
+    lane_admit_charge(lane, -1, -client->pairs);
     mem_free(client->streams);
     mem_free(client);
-}
-
-void lane_client_make_room(struct lane *lane, uint32_t count)
-{
-    while (map_count(&lane->clients) > count && !list_is_empty(&lane->idle)) {
-        lane_client_forget(
-            lane, container_of(lane->idle.next, struct lane_client, idle));
-    }
-}
-
-void lane_client_expire(struct lane *lane)
-{
-    while (!list_is_empty(&lane->idle)) {
-        struct lane_client *client =
-            container_of(lane->idle.next, struct lane_client, idle);
-
-        if (client->seen_ms > lane->now_ms - lane->options.expiration_ms) {
-            break;
-        }
-        lane_client_forget(lane, client);
-    }
 }
 
 void lane_tick(struct lane *lane, int64_t now_ms, struct lane_effects *out)
 {
     lane->now_ms = MAX(lane->now_ms, now_ms);
-    lane_client_expire(lane);
+    lane_admit_shed(lane);
     lane_journal_note(lane, out);
 }
 
@@ -285,12 +266,32 @@ static void lane_client_drop_unwanted(struct lane *lane,
     }
 }
 
+static void lane_client_write(struct lane *lane, struct lane_client *client,
+                              struct lane_batch *batch,
+                              struct lane_effects *out)
+{
+    list_remove(&batch->node);
+    list_push(&client->batches, &batch->node);
+    client->batches_count++;
+    batch->phase = LANE_WRITING;
+    if (batch->is_split) {
+        client->receipts_writing++;
+        lane_parts_number(lane, batch);
+        lane_journal_receipt(lane, batch, out);
+    } else {
+        client->wholes_writing++;
+        client->wholes_unstored++;
+        lane_effect(out, LANE_WRITE, batch->source);
+    }
+}
+
 /* Writes the batches whose turn it is. */
 static void lane_client_advance(struct lane *lane, struct lane_client *client,
                                 struct lane_effects *out)
 {
     while (!list_is_empty(&client->arriving)) {
         struct lane_batch *batch = lane_batch_of(client->arriving.next);
+        enum err err;
 
         if (batch->phase != LANE_READY) {
             break;
@@ -307,24 +308,24 @@ static void lane_client_advance(struct lane *lane, struct lane_client *client,
         if (!lane_client_has_turn(client, batch)) {
             break;
         }
-        list_remove(&batch->node);
-        list_push(&client->batches, &batch->node);
-        client->batches_count++;
-        batch->phase = LANE_WRITING;
-        if (batch->is_split) {
-            client->receipts_writing++;
-            lane_parts_number(lane, batch);
-            lane_journal_receipt(lane, batch, out);
-        } else {
-            client->wholes_writing++;
-            client->wholes_unstored++;
-            lane_effect(out, LANE_WRITE, batch->source);
+        err = lane_admit_batch(lane, batch);
+        if (err) {
+            lane_client_take_back(lane, batch, err, out);
+            break;
         }
+        lane_client_write(lane, client, batch, out);
     }
 }
 
-/* Remembers the sequences of stored batches, before these are dropped. Their
- * parts go at once: a retry needs only the sequences. */
+void lane_batch_drop_parts(struct lane_batch *batch)
+{
+    mem_free(batch->parts);
+    batch->parts = NULL;
+    batch->states = NULL;
+    batch->parts_count = batch->done = 0;
+}
+
+/* Remembers the sequences of stored batches, before these are dropped. */
 static void lane_client_note_stored(struct lane_client *client)
 {
     list_each(node, &client->batches)
@@ -339,10 +340,7 @@ static void lane_client_note_stored(struct lane_client *client)
         }
         sequence_run_add(&client->stored, batch->base_sequence, batch->count);
         if (batch->parts != NULL && batch->source == NULL) {
-            mem_free(batch->parts);
-            batch->parts = NULL;
-            batch->states = NULL;
-            batch->parts_count = batch->done = 0;
+            lane_batch_drop_parts(batch);
         }
     }
 }
@@ -399,7 +397,8 @@ struct lane_stream *lane_stream_find(const struct lane_client *client,
     return found ? &client->streams[place] : NULL;
 }
 
-struct lane_stream *lane_stream_put(struct lane_client *client,
+struct lane_stream *lane_stream_put(struct lane *lane,
+                                    struct lane_client *client,
                                     struct receipt_home home)
 {
     bool found;
@@ -409,6 +408,10 @@ struct lane_stream *lane_stream_put(struct lane_client *client,
     if (!found) {
         (void)ARRAY_PUSH(NULL, client->streams, client->streams_count,
                          client->streams_capacity);
+    }
+    if (client->streams_count > client->pairs) {
+        client->pairs++;
+        lane_admit_charge(lane, 0, 1);
     }
     stream = &client->streams[place];
     if (!found) {

@@ -47,6 +47,7 @@ static void lane_free_clients(struct lane *lane)
         mem_free(client->streams);
         mem_free(client);
     }
+    lane_admit_charge(lane, -(int64_t)map_count(&lane->clients), -lane->pairs);
     map_fini(&lane->clients);
 }
 
@@ -231,11 +232,9 @@ static enum err lane_meet_client(struct lane *lane,
 {
     struct lane_client *client;
 
-    lane_client_make_room(lane, lane->options.clients_max - 1);
     client = lane_client_add(lane, request->producer_id);
     client->epoch = request->producer_epoch;
     client->serial = request->serial;
-    lane_client_file(lane, client);
     *out = client;
     if (request->begins_at_zero && request->base_sequence != 0) {
         return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
@@ -293,13 +292,14 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
 {
     struct lane_client *client;
     struct lane_batch *batch = NULL;
-    enum err err = ERR_NONE;
+    enum err err;
 
     lane->now_ms = MAX(lane->now_ms, now_ms);
     lane->bytes += request->bytes;
     request->is_duplicate = false;
     request->is_identical = false;
     request->is_answered = false;
+    request->obstacle = LANE_OBSTACLE_NONE;
     request->batch = NULL;
     list_init(&request->waiting);
     list_push(&lane->requests, &request->node);
@@ -313,6 +313,11 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
         return;
     }
     client = lane_client_find(lane, request->producer_id);
+    err = client == NULL ? lane_admit_client(lane, request) : ERR_NONE;
+    if (err != ERR_NONE) {
+        lane_answer(lane, request, err, out);
+        return;
+    }
     if (client == NULL) {
         err = lane_meet_client(lane, request, &client);
     } else {
@@ -321,6 +326,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
             err ? err : lane_check_sequence(lane, client, request, &batch, out);
     }
     client->seen_ms = MAX(lane->now_ms, request->stamp_ms);
+    lane_client_file(lane, client);
     client->is_wary = request->follows_refusal;
     request->is_duplicate =
         batch != NULL || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
@@ -396,8 +402,12 @@ static void lane_place_retry(struct lane *lane, struct lane_batch *batch,
 static void lane_place_plain(struct lane *lane, struct lane_batch *batch,
                              struct lane_effects *out)
 {
-    if (batch->verdict == LANE_REJECTED) {
-        lane_end_plain(lane, batch, batch->err, out);
+    enum err err = batch->verdict == LANE_REJECTED
+                       ? batch->err
+                       : lane_admit_batch(lane, batch);
+
+    if (err != ERR_NONE) {
+        lane_end_plain(lane, batch, err, out);
     } else if (batch->verdict == LANE_STAYS) {
         batch->phase = LANE_WRITING;
         lane_effect(out, LANE_WRITE, batch->source);
@@ -413,7 +423,9 @@ static void lane_place_rejected(struct lane *lane, struct lane_batch *batch,
 {
     struct lane_client *client = batch->client;
 
-    client->skip = LANE_SKIP_POSSIBLE;
+    /* After a retriable error, the client repeats the batch. */
+    client->skip =
+        err_is_retriable(batch->err) ? LANE_SKIP_NONE : LANE_SKIP_POSSIBLE;
     client->skip_to = batch_sequence_add(batch->base_sequence, batch->count);
     lane_client_take_back(lane, batch, batch->err, out);
 }

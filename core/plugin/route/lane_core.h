@@ -28,6 +28,15 @@
  * of its epoch are stored too. While one of them lacks a part that only a retry
  * can bring, a stored batch gets REQUEST_TIMED_OUT.
  *
+ * **A batch is begun only if it can be finished.** While one of its homes takes
+ * no writes, or a home that an earlier open batch of its client needs, it gets
+ * NOT_ENOUGH_REPLICAS and nothing of it is stored. Otherwise a client that
+ * gives up would leave half a batch, and send the rest again in a new epoch.
+ *
+ * **Memory.** A lane forgets no recent client (producer_memory.h). If memory is
+ * short, new clients get NOT_LEADER_OR_FOLLOWER instead. Homes cannot refuse a
+ * new pair, because its batch is begun by then; so the lane does that too.
+ *
  * **Requests.** Each gets exactly one LANE_ANSWER, unless lane_leave() came
  * before, and exactly one LANE_RELEASE after all else. Until then its memory,
  * its bytes and the parts that were cut from them must stay.
@@ -82,25 +91,42 @@
 struct lane;
 struct lane_batch;
 
+/* The homes of a lane, as far as the caller knows them. */
+struct lane_homes {
+    bool (*takes_writes)(const void *arg, struct receipt_home home);
+    const void *arg;
+};
+
 struct lane_options {
     int32_t partition;      /* the lane's */
     int64_t expiration_ms;  /* producer.id.expiration.ms; longer than clients
                                retry */
-    uint32_t clients_max;   /* then the longest silent one is forgotten */
+    uint32_t clients_max;   /* beyond it, only recent clients are kept */
+    uint32_t entries_free;  /* clients and pairs that it may always have */
     uint64_t bytes_max;     /* of requests; see lane_is_full() */
     uint32_t note_bytes;    /* of one entry of a note, about */
     uint64_t journal_bytes; /* after so many a note is written */
     bool saves_runs; /* the journal says which sequences are stored; brokers of
                         feature level 7 cannot read that */
+    struct producer_memory *memory; /* borrowed; NULL: there is no limit */
+    struct lane_homes homes;        /* zero: all take writes */
 };
 
 /* The usual ones: a day, 64 MiB of requests. */
 #define LANE_OPTIONS                                                           \
     ((struct lane_options){.expiration_ms = 86400000,                          \
                            .clients_max = 10000,                               \
+                           .entries_free = 1000,                               \
                            .bytes_max = 64 << 20,                              \
                            .note_bytes = 64 << 10,                             \
                            .journal_bytes = 4 << 20})
+
+/* Why the lane has refused a batch for now. */
+enum lane_obstacle {
+    LANE_OBSTACLE_NONE,
+    LANE_OBSTACLE_HOME, /* it takes no writes */
+    LANE_OBSTACLE_MEMORY,
+};
 
 /* A batch that a client sent, checked as any other (CRC, records, times). The
  * caller's memory, in use until LANE_RELEASE. */
@@ -122,9 +148,14 @@ struct lane_request {
     bool may_retry_late; /* see lane_arrive() */
     bool follows_refusal; /* the caller may just have refused an earlier batch
                              of this client, which the lane never saw */
-    bool is_duplicate;    /* out: it repeats an earlier batch */
-    bool is_identical;    /* out: and is known to have the same records_crc */
-    bool is_answered;     /* private from here on */
+    /* The topic has no plugins any more. So the batch never waits for memory,
+     * and clients_max holds for recent clients too. */
+    bool is_detached;
+    enum lane_obstacle obstacle; /* out */
+    struct receipt_home home;    /* out, with LANE_OBSTACLE_HOME */
+    bool is_duplicate;           /* out: it repeats an earlier batch */
+    bool is_identical; /* out: and is known to have the same records_crc */
+    bool is_answered;  /* private from here on */
     struct lane_batch *batch;
     struct list node;
     struct list waiting;
@@ -346,8 +377,8 @@ void lane_leave(struct lane *lane, struct lane_request *request,
  * released then. */
 void lane_gate_closed(struct lane *lane, int64_t producer_id, int64_t serial,
                       int16_t marker_epoch, struct lane_effects *out);
-/* Forgets clients that were silent for too long, goes on with a note. Now and
- * then, with retention; no timer is needed for it. */
+/* Forgets expired clients, and all but the recent ones while memory is short.
+ * Goes on with a note. Call it now and then. */
 void lane_tick(struct lane *lane, int64_t now_ms, struct lane_effects *out);
 /* The lane is led elsewhere, or ends: answers with err and releases all
  * requests. Results that are still to come must not be reported; only
@@ -357,6 +388,8 @@ void lane_abandon(struct lane *lane, enum err err, struct lane_effects *out);
 /* bytes_max are held: the caller does not read from connections that produce to
  * this lane until a LANE_RELEASE has brought it below. */
 bool lane_is_full(const struct lane *lane);
+/* Whether it holds so many clients that it needs lane_tick() when idle, too. */
+bool lane_is_large(const struct lane *lane);
 /* Aborts where an invariant does not hold. For tests. */
 void lane_check(const struct lane *lane);
 

@@ -11,11 +11,11 @@
 #include "plugin/attach/plugin_manager.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "plugin/route/drain.h"
 
 enum {
     LANE_HOST_TICK_MS = 1000,
-    LANE_HOST_FORGET_MS = 60000, /* between two looks at silent clients */
-    LANE_HOST_WARY_MS = 1000,    /* see lane_request.follows_refusal */
+    LANE_HOST_WARY_MS = 1000, /* see lane_request.follows_refusal */
 };
 
 void lane_host_report(struct lane_host *host, struct job_result *result,
@@ -95,6 +95,8 @@ static struct job *lane_host_new_job(struct lane_host *host,
         lane_host_retry_later(host, "its plugins are being loaded");
     } else if (dead_letters == NULL && topic_has_dead_letters(topic)) {
         lane_host_retry_later(host, "its dead-letter topic is being created");
+    } else if (!drain_enter(route_drain_state(host->route))) {
+        lane_host_retry_later(host, "a broker is stopping");
     } else {
         return job_new(host, asker, topic, dead_letters, plugins);
     }
@@ -110,6 +112,10 @@ static bool lane_host_admit(struct lane_host *host)
 
     if (host->state != LANE_HOST_OPEN || lane_is_full(host->lane) ||
         list_is_empty(&host->waiting)) {
+        return false;
+    }
+    if (drain_is_stopping(route_drain_state(host->route))) {
+        lane_host_refuse_waiting(host, ERR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
     asker = container_of(host->waiting.next, struct route_append, node);
@@ -262,7 +268,7 @@ static void lane_host_forget(struct lane_host *host, struct job_result *result)
 static void lane_host_forget_maybe(struct lane_host *host, int64_t now_ms)
 {
     if (host->state == LANE_HOST_OPEN && host->forget_at_ms <= now_ms) {
-        host->forget_at_ms = now_ms + LANE_HOST_FORGET_MS;
+        host->forget_at_ms = now_ms + PRODUCER_SHED_MS;
         host->forget.report = lane_host_forget;
         list_push(&host->results, &host->forget.node);
     }
@@ -277,6 +283,10 @@ void lane_host_tick(struct env_timer *timer)
     lane_host_forget_maybe(host, now_ms);
     lane_host_give_up_late(host, now_ms);
     lane_host_tick_maybe(host);
+    /* An idle lane must free its memory too: other topics may need it. */
+    if (!host->is_ticking && host->lane != NULL && lane_is_large(host->lane)) {
+        env_timer_set(host->env, timer, PRODUCER_SHED_MS);
+    }
     lane_host_run(host);
 }
 

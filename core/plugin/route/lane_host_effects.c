@@ -8,7 +8,9 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "base/trace.h"
 #include "io/loop/work_turn.h"
+#include "plugin/route/drain.h"
 #include "plugin/route/sift.h"
 
 /* Frees the job if the lane has forgotten it and nothing needs it. */
@@ -59,6 +61,31 @@ void lane_host_unbusy(struct job *job)
     }
 }
 
+/* Tells the client and the operator why the lane has refused the batch. */
+static void lane_host_explain_obstacle(const struct job *job, enum err err)
+{
+    struct lane_host *host = job->host;
+    struct why *why = &job->asker->refusal.why;
+    struct receipt_home home = job->request.home;
+
+    if (job->request.obstacle == LANE_OBSTACLE_HOME) {
+        (void)why_set(why, err,
+                      "records of this producer belong in partition %d of "
+                      "%s%s, which takes no writes now",
+                      (int)home.partition, host->topic,
+                      uuid_is_zero(home.topic) ? "" : ".dlq");
+        return;
+    }
+    (void)why_set(why, err,
+                  "new producers of %s wait, because limits.producer_memory of "
+                  "broker %d is used up; `tidemark doctor` has the remedies",
+                  host->topic, (int)host->own.leader);
+    replica_note_producer_wait(host->replica);
+    if (route_may_warn(host->route, env_now_ms(host->env))) {
+        trace(TRACE_WARN, "%s", why->text);
+    }
+}
+
 void lane_host_answer(struct job *job, enum err err, bool moved, int64_t offset)
 {
     struct route_append *asker = job->asker;
@@ -72,7 +99,9 @@ void lane_host_answer(struct job *job, enum err err, bool moved, int64_t offset)
     asker->is_duplicate = job->request.is_duplicate;
     asker->is_identical = job->request.is_identical;
     asker->base_offset = moved ? -1 : offset;
-    if (err && !job->is_busy && err == job->decision.err) {
+    if (err && job->request.obstacle != LANE_OBSTACLE_NONE) {
+        lane_host_explain_obstacle(job, err);
+    } else if (err && !job->is_busy && err == job->decision.err) {
         refusal_copy(&job->refusal, asker->rules.keep, &asker->refusal);
     } else if (!err && !job->is_busy) {
         asker->refusal.report =
@@ -481,6 +510,7 @@ static void lane_host_journal(struct lane_host *host,
 static void lane_host_release(struct job *job)
 {
     job->is_released = true;
+    drain_leave(route_drain_state(job->host->route));
     list_remove(&job->node);
     list_remove(&job->result.node);
     list_remove(&job->leave.node);

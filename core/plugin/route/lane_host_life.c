@@ -117,6 +117,13 @@ static int64_t lane_host_open_serial(const void *replica, int64_t producer_id)
     return gate_open_serial(replica, producer_id);
 }
 
+static bool lane_host_takes_writes(const void *arg, struct receipt_home home)
+{
+    const struct lane_host *host = arg;
+
+    return homes_takes_writes(host->homes, home);
+}
+
 /* Builds the lane's state from the journal's entries and from its own log. */
 static enum err lane_host_seed(struct lane_host *host,
                                const struct str *entries, size_t count,
@@ -128,6 +135,8 @@ static enum err lane_host_seed(struct lane_host *host,
     struct lane *lane;
 
     options.partition = host->own.partition;
+    options.memory = route_producer_memory(host->route);
+    options.homes = (struct lane_homes){lane_host_takes_writes, host};
     options.saves_runs =
         route_image(host->route)->feature_level >= STATE_SCHEMA_OF_FEATURES;
     lane = lane_open(&options);

@@ -296,7 +296,8 @@ void lane_parts_number(struct lane *lane, struct lane_batch *batch)
 {
     for (int32_t i = 0; i < batch->parts_count; i++) {
         struct receipt_part *part = &batch->parts[i];
-        struct lane_stream *stream = lane_stream_put(batch->client, part->home);
+        struct lane_stream *stream =
+            lane_stream_put(lane, batch->client, part->home);
 
         part->epoch = stream->now.epoch;
         part->sequence = stream->now.next_sequence;

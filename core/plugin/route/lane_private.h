@@ -3,7 +3,8 @@
  *   lane_core.c          requests: they arrive, are decided about, leave
  *   lane_answer_core.c   when a request is answered and released
  *   lane_client_core.c   clients: whose turn it is, and what is taken back
- *   lane_part_core.c     parts on the way to their homes
+ *   lane_admit_core.c    whether a client or a batch is let in; who is
+ * forgotten lane_part_core.c     parts on the way to their homes
  *   lane_probe_core.c    asks homes about the parts of an earlier leader
  *   lane_journal_core.c  writes of the journal; notes
  *   lane_txn_core.c      the transaction of a client begins and ends
@@ -148,6 +149,7 @@ struct lane_client {
     struct lane_stream *streams; /* by home */
     int32_t streams_count;
     int32_t streams_capacity;
+    int32_t pairs;    /* the most streams that it has had */
     struct list idle; /* in lane->idle while live and serial are 0 */
     struct list note; /* in lane->noted or lane->unnoted */
 };
@@ -177,6 +179,7 @@ struct lane {
     struct lane_gates gates; /* until lane_seeded() */
     int64_t now_ms;
     struct map clients; /* by id */
+    int64_t pairs;      /* of all clients */
     struct list idle;   /* clients, the longest silent first */
     struct map homes;   /* that were busy or probed, by struct receipt_home */
     struct list asked[LANE_QUEUES]; /* batches, in the order of the lane */
@@ -278,10 +281,6 @@ void lane_client_forget(struct lane *lane, struct lane_client *client);
 /* After a change of live or serial: the client is in lane->idle, as the newest,
  * if it may be forgotten. */
 void lane_client_file(struct lane *lane, struct lane_client *client);
-/* Forgets the longest silent ones until there are at most so many. */
-void lane_client_make_room(struct lane *lane, uint32_t count);
-/* Forgets those that have been silent for expiration_ms. */
-void lane_client_expire(struct lane *lane);
 /* The client has a newer epoch: its sequences begin at 0. */
 void lane_client_begin(struct lane *lane, struct lane_client *client,
                        int16_t epoch, struct lane_effects *out);
@@ -298,6 +297,9 @@ void lane_client_follow(struct lane *lane, struct lane_client *client,
 /* The batch gives its place back; so do those behind it. */
 void lane_client_take_back(struct lane *lane, struct lane_batch *batch,
                            enum err err, struct lane_effects *out);
+/* Frees the parts of a stored batch without a source. A retry needs only its
+ * sequences. */
+void lane_batch_drop_parts(struct lane_batch *batch);
 /* Forgets all but the last LANE_DEPTH batches. */
 void lane_client_trim(struct lane_client *client);
 /* Forgets batches from a sequence on; nobody uses them. */
@@ -309,8 +311,24 @@ void lane_batch_set_memo(struct lane_batch *batch, struct str memo);
 struct lane_stream *lane_stream_find(const struct lane_client *client,
                                      struct receipt_home home);
 /* Made with the client's epoch for parts when there is none. */
-struct lane_stream *lane_stream_put(struct lane_client *client,
+struct lane_stream *lane_stream_put(struct lane *lane,
+                                    struct lane_client *client,
                                     struct receipt_home home);
+
+/* lane_admit_core.c */
+/* Counts clients and pairs that come, or with negative numbers, go. */
+void lane_admit_charge(struct lane *lane, int64_t clients, int64_t pairs);
+/* Forgets the clients that have expired, and those that are not recent while
+ * the lane has too many or memory is short. */
+void lane_admit_shed(struct lane *lane);
+/* Makes room for the unknown client of a request. Sets its obstacle.
+ * Errors: ERR_NOT_LEADER_OR_FOLLOWER. */
+MUST_USE enum err lane_admit_client(struct lane *lane,
+                                    struct lane_request *request);
+/* Whether a decided batch may be written now. Sets the obstacle of its source.
+ * Errors: ERR_NOT_ENOUGH_REPLICAS, ERR_NOT_LEADER_OR_FOLLOWER. */
+MUST_USE enum err lane_admit_batch(const struct lane *lane,
+                                   const struct lane_batch *batch);
 
 /* lane_part_core.c */
 /* Copies the parts, all IDLE or DONE. */

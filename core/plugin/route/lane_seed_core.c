@@ -77,6 +77,24 @@ static struct lane_batch *lane_seed_batch(struct lane_client *client,
     return batch;
 }
 
+/* A later receipt says which batches were wholly stored. Their parts need no
+ * probe, and would take most of the memory of a lane with many clients. */
+static void lane_seed_stored(struct lane_client *client)
+{
+    list_each(node, &client->batches)
+    {
+        struct lane_batch *batch = lane_batch_of(node);
+
+        if (batch->parts != NULL &&
+            sequence_run_has(client->stored, batch->base_sequence,
+                             batch->count)) {
+            batch->is_stored = true;
+            lane_batch_set_memo(batch, STR_NULL);
+            lane_batch_drop_parts(batch);
+        }
+    }
+}
+
 static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
 {
     struct lane_client *client =
@@ -95,6 +113,7 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     sequence_run_add(&client->stored, receipt->stored.first,
                      receipt->stored.count);
     lane_client_drop_from(client, receipt->base_sequence);
+    lane_seed_stored(client);
     batch = lane_seed_batch(client, receipt->base_sequence, receipt->count);
     batch->is_split = true;
     batch->is_inherited = true;
@@ -107,7 +126,7 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     batch->is_stored = batch->done == batch->parts_count;
     for (int32_t i = 0; i < receipt->parts_count; i++) {
         const struct receipt_part *part = &receipt->parts[i];
-        struct lane_stream *stream = lane_stream_put(client, part->home);
+        struct lane_stream *stream = lane_stream_put(lane, client, part->home);
 
         stream->now.epoch = part->epoch;
         stream->now.next_sequence =
@@ -129,7 +148,8 @@ static void lane_seed_noted_parts(struct lane *lane, struct lane_client *client,
         lane_seed_receipt(lane, &in->receipts[i]);
     }
     for (int32_t i = 0; i < in->streams_count; i++) {
-        lane_stream_put(client, in->streams[i].home)->now = in->streams[i];
+        lane_stream_put(lane, client, in->streams[i].home)->now =
+            in->streams[i];
     }
     client->stored = in->stored;
 }
@@ -355,6 +375,5 @@ void lane_seeded(struct lane *lane, int64_t now_ms)
     }
     mem_free((void *)clients);
     /* An idle log may know clients that the lane had forgotten. */
-    lane_client_expire(lane);
-    lane_client_make_room(lane, lane->options.clients_max);
+    lane_admit_shed(lane);
 }

@@ -102,6 +102,6 @@ void lane_gate_closed(struct lane *lane, int64_t producer_id, int64_t serial,
         lane_txn_switch(lane, client, 0,
                         lane_gate_error(client->epoch, marker_epoch), out);
         /* Clients with open gates may have taken the lane over its limit. */
-        lane_client_make_room(lane, lane->options.clients_max);
+        lane_admit_shed(lane);
     }
 }

@@ -6,15 +6,20 @@
 
 #include "base/mem.h"
 #include "plugin/route/delivery.h"
+#include "plugin/route/drain.h"
 #include "plugin/route/lane_host.h"
 
 /* About so much memory keeps track of a batch, and of each of its parts. */
 enum { ROUTE_BATCH_BYTES = 8 << 10, ROUTE_PART_BYTES = 1 << 10 };
 
+enum { ROUTE_WARN_MS = 60000 };
+
 struct route {
     struct budget weights; /* of the unanswered batches */
     struct route_options options;
     struct delivery_loop *loops[LOOPS_MAX];
+    struct drain drain;
+    _Atomic int64_t warn_at_ms;
 };
 
 struct route *route_open(const struct route_options *options)
@@ -26,6 +31,7 @@ struct route *route_open(const struct route_options *options)
     for (size_t i = 0; i < LOOPS_MAX; i++) {
         route->loops[i] = delivery_loop_new(route);
     }
+    route->drain.route = route;
     delivery_listen(route);
     return route;
 }
@@ -36,6 +42,32 @@ void route_close(struct route *route)
         mem_free(route->loops[i]);
     }
     mem_free(route);
+}
+
+/* Control loop. */
+static bool route_has_plugins(const struct route *route)
+{
+    const struct topics *topics =
+        &controller_state(route->options.controller)->topics;
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        if (topic_has_plugins(topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A single broker hands nothing over, and answers its requests before it ends.
+ */
+void route_drain(struct route *route, void (*done)(void *arg), void *arg)
+{
+    if (mesh_is_configured(route_mesh(route)) && route_has_plugins(route)) {
+        drain_start(&route->drain, done, arg);
+    } else {
+        done(arg);
+    }
 }
 
 int32_t route_node_id(const struct route *route)
@@ -66,6 +98,25 @@ struct replicas *route_replicas(const struct route *route)
 struct budget *route_budget(const struct route *route)
 {
     return route->options.budget;
+}
+
+struct producer_memory *route_producer_memory(const struct route *route)
+{
+    return route->options.producer_memory;
+}
+
+struct drain *route_drain_state(struct route *route)
+{
+    return &route->drain;
+}
+
+bool route_may_warn(struct route *route, int64_t now_ms)
+{
+    int64_t at_ms = atomic_load(&route->warn_at_ms);
+
+    return at_ms <= now_ms &&
+           atomic_compare_exchange_strong(&route->warn_at_ms, &at_ms,
+                                          now_ms + ROUTE_WARN_MS);
 }
 
 struct delivery_loop *route_deliveries(const struct route *route)

@@ -18,6 +18,7 @@
 
 struct route;
 struct delivery_loop;
+struct drain;
 struct plugin_manager;
 
 struct route_options {
@@ -25,6 +26,7 @@ struct route_options {
     struct replicas *replicas;
     struct plugin_manager *plugins; /* borrowed while it runs */
     struct budget *budget;          /* pays for parts between brokers */
+    struct producer_memory *producer_memory; /* borrowed; NULL: no limit */
 };
 
 /* Control loop. Other brokers can send parts from now on. */
@@ -32,6 +34,10 @@ struct route *route_open(const struct route_options *options);
 /* After the loops have ended, because a part can end after its replica has
  * closed. NULL is accepted. */
 void route_close(struct route *route);
+/* Control loop, once, before this broker hands its partitions over. Finishes
+ * the batches that are under way in the cluster's lanes, as drain.h says. Calls
+ * done within two seconds, perhaps at once. */
+void route_drain(struct route *route, void (*done)(void *arg), void *arg);
 
 /* For files of plugin/route/. */
 int32_t route_node_id(const struct route *route);
@@ -40,6 +46,10 @@ const struct image *route_image(const struct route *route);
 struct plugin_manager *route_plugins(const struct route *route);
 struct replicas *route_replicas(const struct route *route);
 struct budget *route_budget(const struct route *route);
+struct producer_memory *route_producer_memory(const struct route *route);
+struct drain *route_drain_state(struct route *route);
+/* Any loop. True at most once a minute: for warnings that many lanes share. */
+bool route_may_warn(struct route *route, int64_t now_ms);
 /* The state of the calling loop. */
 struct delivery_loop *route_deliveries(const struct route *route);
 

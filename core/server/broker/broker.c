@@ -531,11 +531,12 @@ static void broker_metadata_ready(void *arg,
         .time_factor = settings->limits.plugin_time_factor,
         .published = broker_plugins_published,
         .arg = server});
-    server->route =
-        route_open(&(struct route_options){.controller = server->controller,
-                                           .replicas = server->replicas,
-                                           .plugins = server->plugins,
-                                           .budget = &server->budget});
+    server->route = route_open(
+        &(struct route_options){.controller = server->controller,
+                                .replicas = server->replicas,
+                                .plugins = server->plugins,
+                                .budget = &server->budget,
+                                .producer_memory = &server->producer_memory});
     server->queues =
         queues_open(&(struct queue_options){server->loops, server->controller,
                                             server->replicas, server->route},
@@ -611,10 +612,13 @@ static void broker_open_replicas(struct server *server)
         .replica_lag_ms = settings->cluster.replica_lag_ms,
         .disk_threads = settings->limits.disk_threads,
         .producers_max = settings->limits.producers,
+        .producer_memory = &server->producer_memory,
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .failed = broker_failed,
         .arg = server};
 
+    budget_init(&server->producer_memory.budget,
+                settings->limits.producer_memory_bytes);
     server->view_skips = view_skips_open();
     server->replicas =
         replicas_open(loop_env(loops_at(server->loops, 0)), server->view_skips);

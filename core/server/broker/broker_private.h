@@ -24,6 +24,7 @@
 #include "cluster/replica/replica_manager.h"
 #include "cluster/repair/scrub.h"
 #include "plugin/route/route.h"
+#include "storage/producer/producer_memory.h"
 #include "server/queue/queues.h"
 #include "coordinator/txn/txn.h"
 
@@ -61,6 +62,7 @@ struct server {
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct route *route;
+    struct producer_memory producer_memory;
     struct queues *queues;
     struct workers *workers;
     struct admin *admin; /* NULL: there is no socket */

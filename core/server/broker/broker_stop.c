@@ -1,9 +1,10 @@
 /* broker_stop.c - the order in which the server goes down.
  *
- * Pipelines -> leadership handed over -> ports closed, requests answered ->
- * groups -> plugins -> logs, quorum and SQLite closed and synced -> the mark of
- * a clean stop. A broker that still waits for its cluster closes only the ports
- * and the metadata; any other start is completed first.
+ * Pipelines -> the batches in lanes finished -> leadership handed over -> ports
+ * closed, requests answered -> groups -> plugins -> logs, quorum and SQLite
+ * closed and synced -> the mark of a clean stop. A broker that still waits for
+ * its cluster closes only the ports and the metadata; any other start is
+ * completed first.
  *
  * Logs that are not sealed after five seconds stay unsealed. The stop is still
  * clean if the next start can replay all appends that it leaves in the
@@ -281,6 +282,11 @@ static void broker_hand_over(void *arg)
                          arg);
 }
 
+static void broker_drain(void *arg)
+{
+    route_drain(((struct server *)arg)->route, broker_hand_over, arg);
+}
+
 static int32_t broker_open_count(const struct server *server)
 {
     return server->controller == NULL || server->replica_manager == NULL
@@ -342,7 +348,7 @@ void broker_stop(struct server *server)
                             STOP_HANGS_MS / 1000,
                             server->settings->node.data_dir));
     if (server->ready) {
-        workers_stop(server->workers, broker_hand_over);
+        workers_stop(server->workers, broker_drain);
     } else {
         broker_hand_over(server);
     }

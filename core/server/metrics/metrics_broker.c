@@ -7,6 +7,7 @@
 #include "cluster/replica/replica_manager.h"
 #include "cluster/repair/scrub.h"
 #include "coordinator/txn/txn.h"
+#include "storage/producer/producer_memory.h"
 #include "storage/wal/wal.h"
 #include "io/loop/stall.h"
 #include "io/net/net.h"
@@ -120,6 +121,21 @@ static void metrics_gather_wal(struct metrics *m)
         (double)counter_get(&counts.checkpoints);
 }
 
+static void metrics_gather_producers(struct metrics *m)
+{
+    struct producer_memory *memory;
+
+    if (m->options->replica_manager == NULL) {
+        return;
+    }
+    memory = replica_manager_producer_memory(m->options->replica_manager);
+    m->broker[BROKER_PRODUCER_MEMORY] = (double)producer_memory_used(memory);
+    m->broker[BROKER_PRODUCER_MEMORY_LIMIT] =
+        (double)memory->budget.limit_bytes;
+    m->broker[BROKER_PRODUCERS_FORGOTTEN] =
+        (double)atomic_load(&memory->forgotten_early);
+}
+
 static void metrics_gather_transactions(struct metrics *m)
 {
     struct controller *controller = m->options->controller;
@@ -168,6 +184,7 @@ bool metrics_gather_broker(struct metrics *m)
     m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
     m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;
     metrics_gather_wal(m);
+    metrics_gather_producers(m);
     metrics_gather_transactions(m);
     m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;
     m->broker[BROKER_QUORUM_TERM] = quorum.term;

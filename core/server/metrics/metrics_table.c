@@ -123,6 +123,18 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_QUORUM_END] = {"tidemark_quorum_last_index", "gauge",
                            "Last change of the metadata in this broker's log.",
                            NULL},
+    [BROKER_PRODUCER_MEMORY] =
+        {"tidemark_producer_memory_bytes", "gauge",
+         "Memory for the idempotent producers of topics with plugins.", NULL},
+    [BROKER_PRODUCER_MEMORY_LIMIT] = {"tidemark_producer_memory_limit_bytes",
+                                      "gauge",
+                                      "The setting limits.producer_memory.",
+                                      NULL},
+    [BROKER_PRODUCERS_FORGOTTEN] =
+        {"tidemark_producers_forgotten_early_total", "counter",
+         "Times that a partition forgot an idempotent producer within 15 "
+         "minutes of its last batch.",
+         NULL},
     [BROKER_TRANSACTIONAL_IDS] = {"tidemark_transactional_ids", "gauge",
                                   "Transactional ids of the cluster.", NULL},
     [BROKER_TRANSACTIONS_OPEN] =

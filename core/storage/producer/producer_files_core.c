@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "storage/producer/producer_table_core.h"
 
 enum {
     PRODUCER_FILES_VERSION = 1,
@@ -34,13 +35,14 @@ struct producer_view {
     int64_t txn_first_offset;
 };
 
-/* False: the entry at node has no batch below before_offset. */
+/* False: the entry has no batch below before_offset. */
 static bool producer_files_view(const struct producer_state *state,
-                                const struct list *node, int64_t before_offset,
+                                const struct producer_entry *now,
+                                int64_t before_offset,
                                 struct producer_view *out)
 {
-    const struct producer_entry *entry = producer_state_before(
-        state, container_of(node, struct producer_entry, node), before_offset);
+    const struct producer_entry *entry =
+        producer_state_before(state, now, before_offset);
     uint8_t count;
 
     if (entry == NULL) {
@@ -68,12 +70,12 @@ char *producer_files_encode_kafka(const struct producer_state *state,
     uint8_t *at = (uint8_t *)all + PRODUCER_FILES_HEAD_BYTES;
     int32_t count = 0;
 
-    list_each(node, &state->oldest)
-    {
+    for (const struct producer_entry *entry = producer_state_next(state, NULL);
+         entry != NULL; entry = producer_state_next(state, entry)) {
         struct producer_view it;
         struct producer_batch last = {-1, 0, -1, -1};
 
-        if (!producer_files_view(state, node, before_offset, &it)) {
+        if (!producer_files_view(state, entry, before_offset, &it)) {
             continue;
         }
         last.timestamp = it.entry->seen_ms;
@@ -105,11 +107,11 @@ static uint8_t *producer_files_encode_runs(const struct producer_state *state,
     uint8_t *end = at;
     bool has_runs = false;
 
-    list_each(node, &state->oldest)
-    {
+    for (const struct producer_entry *entry = producer_state_next(state, NULL);
+         entry != NULL; entry = producer_state_next(state, entry)) {
         struct producer_view it;
 
-        if (producer_files_view(state, node, before_offset, &it)) {
+        if (producer_files_view(state, entry, before_offset, &it)) {
             bytes_put_i32(end, it.entry->older.first);
             bytes_put_i32(end + 4, it.entry->older.count);
             end += PRODUCER_FILES_RUN_BYTES;
@@ -129,11 +131,11 @@ char *producer_files_encode_deep(const struct producer_state *state,
     uint8_t *at = (uint8_t *)all + ledger_bytes + 4;
     int32_t count = 0;
 
-    list_each(node, &state->oldest)
-    {
+    for (const struct producer_entry *entry = producer_state_next(state, NULL);
+         entry != NULL; entry = producer_state_next(state, entry)) {
         struct producer_view it;
 
-        if (!producer_files_view(state, node, before_offset, &it)) {
+        if (!producer_files_view(state, entry, before_offset, &it)) {
             continue;
         }
         bytes_put_i64(at, it.entry->producer_id);
@@ -255,6 +257,24 @@ static bool producer_files_is_deep(const uint8_t *at, size_t left,
     return true;
 }
 
+/* A short entry takes only the last of the batches. Returns their end. */
+static const uint8_t *
+producer_files_decode_batches(struct producer_entry *entry, const uint8_t *at,
+                              uint8_t count)
+{
+    entry->count = 0;
+    for (uint8_t i = 0; i < count; i++, at += PRODUCER_FILES_BATCH_BYTES) {
+        if (!entry->is_short || i == count - 1) {
+            entry->batches[entry->count++] =
+                (struct producer_batch){.last_sequence = bytes_get_i32(at),
+                                        .last_offset = bytes_get_i64(at + 4),
+                                        .offset_delta = bytes_get_i32(at + 12),
+                                        .timestamp = bytes_get_i64(at + 16)};
+        }
+    }
+    return at;
+}
+
 enum err producer_files_decode_deep(struct producer_state *state,
                                     struct str bytes)
 {
@@ -280,19 +300,14 @@ enum err producer_files_decode_deep(struct producer_state *state,
         entry->seen_ms = bytes_get_i64(at + 10);
         entry->coordinator_epoch = bytes_get_i32(at + 18);
         producer_files_open_txn(state, entry, bytes_get_i64(at + 22));
-        entry->count = at[30];
-        if (runs != NULL) {
+        if (at[30] > 1 && producer_table_may_deepen(state, entry)) {
+            entry = producer_table_deepen(state, entry);
+        }
+        if (runs != NULL && !entry->is_short) {
             entry->older = producer_files_run(runs, i);
         }
-        at += PRODUCER_FILES_DEEP_BYTES;
-        for (uint8_t b = 0; b < entry->count; b++) {
-            entry->batches[b] =
-                (struct producer_batch){.last_sequence = bytes_get_i32(at),
-                                        .last_offset = bytes_get_i64(at + 4),
-                                        .offset_delta = bytes_get_i32(at + 12),
-                                        .timestamp = bytes_get_i64(at + 16)};
-            at += PRODUCER_FILES_BATCH_BYTES;
-        }
+        at = producer_files_decode_batches(
+            entry, at + PRODUCER_FILES_DEEP_BYTES, at[30]);
     }
     return ERR_NONE;
 }

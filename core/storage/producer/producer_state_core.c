@@ -1,18 +1,13 @@
-/* producer_state_core.c - Kafka's rules of idempotence.
- *
- * A chained hash table of small entries; the ids are given out by ourselves,
- * so the hash needs no secret. */
+/* producer_state_core.c - Kafka's rules of idempotence. */
 #include "storage/producer/producer_state_core.h"
 
 #include "base/array.h"
 #include "base/mem.h"
 #include "storage/producer/producer_files_core.h"
+#include "storage/producer/producer_table_core.h"
 #include "wire/lane_id.h"
 
-enum {
-    PRODUCER_STATE_SLOTS_MIN = 16,
-    PRODUCER_STATE_PARTS_USUAL = 6, /* that a home takes in one turn */
-};
+enum { PRODUCER_STATE_PARTS_USUAL = 6 }; /* that a home takes in one turn */
 
 /* A batch that was taken, and what was known of its producer before. */
 struct producer_taken {
@@ -27,171 +22,23 @@ static struct producer_state *producer_state_of(struct log_producers *p)
     return container_of(p, struct producer_state, producers);
 }
 
-/* The ids of one client in different lanes differ only in their high bits,
- * which a product alone does not carry to the bits of the slot. */
-static uint32_t producer_state_slot(const struct producer_state *state,
-                                    int64_t producer_id)
-{
-    const uint64_t golden = UINT64_C(0x9e3779b97f4a7c15);
-    uint64_t h = (uint64_t)producer_id * golden;
-
-    h = (h ^ h >> 32) * golden;
-    return (uint32_t)(h >> 32) & (state->slot_count - 1);
-}
-
-static struct producer_entry *
-producer_state_entry(const struct producer_state *state, int64_t producer_id)
-{
-    struct producer_entry *entry = NULL;
-
-    if (state->slot_count > 0) {
-        entry = state->slots[producer_state_slot(state, producer_id)];
-    }
-    while (entry != NULL && entry->producer_id != producer_id) {
-        entry = entry->next;
-    }
-    return entry;
-}
-
 const struct producer_entry *
 producer_state_find(const struct producer_state *state, int64_t producer_id)
 {
-    return producer_state_entry(state, producer_id);
-}
-
-static void producer_state_insert(struct producer_state *state,
-                                  struct producer_entry *entry)
-{
-    struct producer_entry **slot =
-        &state->slots[producer_state_slot(state, entry->producer_id)];
-
-    entry->next = *slot;
-    *slot = entry;
-}
-
-static void producer_state_grow(struct producer_state *state)
-{
-    struct producer_entry **old = state->slots;
-    uint32_t old_count = state->slot_count;
-
-    state->slot_count = MAX(old_count * 2, (uint32_t)PRODUCER_STATE_SLOTS_MIN);
-    state->slots = mem_zalloc(sizeof(*old) * state->slot_count);
-    for (uint32_t i = 0; i < old_count; i++) {
-        while (old[i] != NULL) {
-            struct producer_entry *entry = old[i];
-
-            old[i] = entry->next;
-            producer_state_insert(state, entry);
-        }
-    }
-    mem_free(old);
-}
-
-static void producer_state_remove(struct producer_state *state,
-                                  struct producer_entry *entry)
-{
-    struct producer_entry **at =
-        &state->slots[producer_state_slot(state, entry->producer_id)];
-
-    while (*at != entry) {
-        at = &(*at)->next;
-    }
-    *at = entry->next;
-    list_remove(&entry->node);
-    mem_free(entry);
-    state->count--;
-}
-
-/* A marker that is only taken may still be given back. */
-static bool producer_state_is_in_txn(const struct producer_state *state,
-                                     const struct producer_entry *entry)
-{
-    return entry->txn_first_offset >= 0 ||
-           (entry->coordinator_epoch >= 0 && state->taken_count > 0 &&
-            open_txns_find(&state->ledger.open, entry->producer_id) != NULL);
-}
-
-/* Gives whether there is room. */
-static bool producer_state_forget_some(struct producer_state *state,
-                                       struct list *entries)
-{
-    list_each_safe(node, entries)
-    {
-        struct producer_entry *entry =
-            container_of(node, struct producer_entry, node);
-
-        if (state->count < state->limit) {
-            return true;
-        }
-        if (!producer_state_is_in_txn(state, entry)) {
-            producer_state_remove(state, entry);
-        }
-    }
-    return state->count < state->limit;
-}
-
-/* Whoever asks for more ids than a partition remembers makes it forget those
- * that have been silent longest: they may go on with any sequence. Before them
- * those of whom nothing is in the log: on a full disk each client that begins
- * anew is one more. */
-static void producer_state_make_room(struct producer_state *state)
-{
-    if (state->limit > 0 &&
-        !producer_state_forget_some(state, &state->refused)) {
-        (void)producer_state_forget_some(state, &state->oldest);
-    }
-}
-
-/* It is now the one that was heard last. */
-static void producer_state_file(struct producer_state *state,
-                                struct producer_entry *entry, bool awaits)
-{
-    entry->awaits = awaits;
-    list_remove(&entry->node);
-    list_push(awaits ? &state->refused : &state->oldest, &entry->node);
-}
-
-static struct producer_entry *producer_state_add(struct producer_state *state,
-                                                 int64_t producer_id)
-{
-    struct producer_entry *entry = MEM_NEW(struct producer_entry);
-
-    producer_state_make_room(state);
-    if (state->count >= state->slot_count / 2) {
-        producer_state_grow(state);
-    }
-    *entry = (struct producer_entry){.producer_id = producer_id,
-                                     .epoch = -1,
-                                     .coordinator_epoch = -1,
-                                     .seen_ms = -1,
-                                     .txn_first_offset = -1};
-    producer_state_insert(state, entry);
-    list_push(&state->oldest, &entry->node);
-    state->count++;
-    return entry;
+    return producer_table_find(state, producer_id);
 }
 
 struct producer_entry *producer_state_put(struct producer_state *state,
                                           int64_t producer_id)
 {
-    struct producer_entry *entry = producer_state_entry(state, producer_id);
+    struct producer_entry *entry = producer_table_find(state, producer_id);
 
-    return entry != NULL ? entry : producer_state_add(state, producer_id);
+    return entry != NULL ? entry : producer_table_add(state, producer_id, 0);
 }
 
 void producer_state_clear(struct producer_state *state)
 {
-    for (uint32_t i = 0; i < state->slot_count; i++) {
-        while (state->slots[i] != NULL) {
-            struct producer_entry *entry = state->slots[i];
-
-            state->slots[i] = entry->next;
-            mem_free(entry);
-        }
-    }
-    list_init(&state->oldest);
-    list_init(&state->refused);
-    state->count = 0;
+    producer_table_clear(state);
     txn_ledger_fini(&state->ledger);
     mem_free(state->taken);
     state->taken = NULL;
@@ -205,27 +52,6 @@ void producer_state_fini(struct producer_state *state)
     mem_free(state->slots);
     state->slots = NULL;
     state->slot_count = 0;
-}
-
-static void producer_state_expire_some(struct producer_state *state,
-                                       struct list *entries, int64_t wall_ms)
-{
-    list_each_safe(node, entries)
-    {
-        struct producer_entry *entry =
-            container_of(node, struct producer_entry, node);
-
-        if (wall_ms - entry->seen_ms >= state->expiration_ms &&
-            !producer_state_is_in_txn(state, entry)) {
-            producer_state_remove(state, entry);
-        }
-    }
-}
-
-void producer_state_expire(struct producer_state *state, int64_t wall_ms)
-{
-    producer_state_expire_some(state, &state->oldest, wall_ms);
-    producer_state_expire_some(state, &state->refused, wall_ms);
 }
 
 /* Whether the batch may repeat the one that ends at this offset. */
@@ -308,7 +134,7 @@ enum err producer_state_check(const struct producer_state *state,
     if (batch->producer_id < 0) {
         return ERR_NONE;
     }
-    entry = producer_state_entry(state, batch->producer_id);
+    entry = producer_table_find(state, batch->producer_id);
     if (entry == NULL || entry->epoch < 0 ||
         producer_state_begins_parts(entry, batch)) {
         return lane_id_is(batch->producer_id) && batch->base_sequence != 0
@@ -359,7 +185,7 @@ bool producer_state_has_older(const struct producer_state *state,
                               int64_t *last_offset)
 {
     const struct producer_entry *entry =
-        producer_state_entry(state, batch->producer_id);
+        producer_table_find(state, batch->producer_id);
 
     if (entry == NULL || entry->count == 0 ||
         entry->epoch != batch->producer_epoch) {
@@ -417,11 +243,11 @@ static void producer_state_end_lane_id(struct producer_state *state,
 {
     struct producer_entry *entry =
         (batch->attributes & BATCH_CONTROL) != 0
-            ? producer_state_entry(state, batch->producer_id)
+            ? producer_table_find(state, batch->producer_id)
             : NULL;
 
     if (entry != NULL && entry->epoch < 0) {
-        producer_state_remove(state, entry);
+        producer_table_remove(state, entry);
     }
 }
 
@@ -435,8 +261,11 @@ static void producer_state_apply(struct producer_state *state,
     if (batch->producer_id < 0) {
         return;
     }
-    entry = producer_state_put(state, batch->producer_id);
-    producer_state_file(state, entry, false);
+    entry = producer_table_find(state, batch->producer_id);
+    if (entry == NULL) {
+        entry = producer_table_add(state, batch->producer_id, seen_ms);
+    }
+    producer_table_file(state, entry, false);
     entry->seen_ms = MAX(entry->seen_ms, seen_ms);
     if ((batch->attributes & BATCH_CONTROL) != 0) {
         producer_state_note_marker(entry, batch);
@@ -450,7 +279,13 @@ static void producer_state_apply(struct producer_state *state,
         producer_state_begins_parts(entry, batch)) {
         producer_state_begin_epoch(entry, batch->producer_epoch);
     }
-    if (entry->count == PRODUCER_STATE_DEPTH) {
+    if (entry->is_short && entry->count > 0 &&
+        producer_table_may_deepen(state, entry)) {
+        entry = producer_table_deepen(state, entry);
+    }
+    if (entry->is_short) {
+        entry->count = 0;
+    } else if (entry->count == PRODUCER_STATE_DEPTH) {
         producer_state_drop_oldest(entry);
     }
     newest = &entry->batches[entry->count++];
@@ -481,18 +316,18 @@ void producer_state_refuse(struct producer_state *state,
         return;
     }
     /* For a producer with stored batches, these give the next sequence. */
-    entry = producer_state_entry(state, batch->producer_id);
+    entry = producer_table_find(state, batch->producer_id);
     if (entry != NULL) {
         if (entry->awaits && entry->epoch == batch->producer_epoch) {
             entry->awaited_sequence = producer_state_awaited(entry, batch);
         }
         return;
     }
-    entry = producer_state_add(state, batch->producer_id);
+    entry = producer_table_add(state, batch->producer_id, seen_ms);
     entry->epoch = batch->producer_epoch;
     entry->seen_ms = seen_ms;
     entry->awaited_sequence = batch->base_sequence;
-    producer_state_file(state, entry, true);
+    producer_table_file(state, entry, true);
 }
 
 void producer_state_take(struct producer_state *state,
@@ -504,7 +339,7 @@ void producer_state_take(struct producer_state *state,
     if (batch->producer_id < 0) {
         return;
     }
-    entry = producer_state_entry(state, batch->producer_id);
+    entry = producer_table_find(state, batch->producer_id);
     if (state->taken == NULL && lane_id_is(batch->producer_id)) {
         state->taken_capacity = PRODUCER_STATE_PARTS_USUAL;
         state->taken = mem_alloc(state->taken_capacity * sizeof(*taken));
@@ -515,7 +350,7 @@ void producer_state_take(struct producer_state *state,
     taken->seen_ms = seen_ms;
     taken->was_known = entry != NULL;
     if (entry != NULL) {
-        taken->before = *entry;
+        producer_table_copy(&taken->before, entry);
     }
     producer_state_apply(state, batch, seen_ms);
 }
@@ -581,24 +416,21 @@ static void producer_state_undo(struct producer_state *state,
                                 const struct producer_taken *taken)
 {
     int64_t id = taken->batch.producer_id;
-    struct producer_entry *entry = producer_state_entry(state, id);
-    struct producer_entry *next;
-    struct list node;
+    struct producer_entry *entry = producer_table_find(state, id);
 
     if (!taken->was_known || (taken->before.epoch < 0 && lane_id_is(id))) {
         if (entry != NULL) {
-            producer_state_remove(state, entry);
+            producer_table_remove(state, entry);
         }
         return;
     }
     /* It may have gone meanwhile, for want of room. */
     entry = producer_state_put(state, id);
-    next = entry->next;
-    node = entry->node;
-    *entry = taken->before;
-    entry->next = next;
-    entry->node = node;
-    producer_state_file(state, entry, entry->awaits);
+    if (taken->before.count > 1) {
+        entry = producer_table_deepen(state, entry);
+    }
+    producer_table_copy(entry, &taken->before);
+    producer_table_file(state, entry, entry->awaits);
 }
 
 void producer_state_give_back(struct producer_state *state)
@@ -684,7 +516,7 @@ static void producer_state_on_forget(struct log_producers *producers,
                                      int64_t producer_id, int64_t before_offset)
 {
     struct producer_entry *entry =
-        producer_state_entry(producer_state_of(producers), producer_id);
+        producer_table_find(producer_state_of(producers), producer_id);
 
     while (entry != NULL && entry->count > 0 &&
            entry->batches[0].last_offset < before_offset) {
@@ -765,32 +597,24 @@ void producer_state_init(struct producer_state *state, int64_t expiration_ms)
                       .expire = producer_state_on_expire,
                       .ledger = &state->ledger},
         .expiration_ms = expiration_ms};
-    list_init(&state->oldest);
+    list_init(&state->clients);
+    list_init(&state->pairs);
     list_init(&state->refused);
 }
 
+/* Pairs come first. An older program that loads them all against one limit then
+ * keeps the clients. */
 const struct producer_entry *
 producer_state_next(const struct producer_state *state,
                     const struct producer_entry *entry)
 {
     const struct list *next =
-        entry == NULL ? state->oldest.next : entry->node.next;
+        entry == NULL ? state->pairs.next : entry->node.next;
 
-    return next == &state->oldest
+    if (next == &state->pairs) {
+        next = state->clients.next;
+    }
+    return next == &state->clients
                ? NULL
                : container_of(next, const struct producer_entry, node);
-}
-
-int64_t producer_state_complete_since_ms(const struct producer_state *state,
-                                         int64_t wall_ms)
-{
-    const struct producer_entry *oldest = producer_state_next(state, NULL);
-    int64_t since_ms = wall_ms - state->expiration_ms / 2;
-
-    /* One place may have gone to a refused producer, which is not stored. */
-    if (oldest != NULL && state->limit > 0 &&
-        state->count + 1 >= state->limit) {
-        since_ms = MAX(since_ms, oldest->seen_ms);
-    }
-    return since_ms;
 }

@@ -2,9 +2,11 @@
  * has seen: the last five of each, as Kafka keeps them. Of older batches it
  * remembers only the latest unbroken run of sequences.
  *
- * For the ids under which lanes send clients' records on (wire/lane_id.h) two
- * rules differ: one that is unknown must begin with sequence 0, and all up to
- * the last known sequence counts as a duplicate, not only the last five.
+ * An id under which a lane sends a client's records on (wire/lane_id.h) is a
+ * *pair* of client and lane. An unknown pair must begin with sequence 0, and
+ * all up to its last known sequence counts as a duplicate. So outside a
+ * transaction, a pair needs only its last batch. producer_table_core.h says
+ * when pairs and clients are forgotten.
  *
  * A producer that is unknown may begin with any sequence: its state may have
  * been forgotten. But where its first batch was refused while others were in
@@ -16,8 +18,8 @@
  * removes a lane id.
  *
  * Invariants:
- * 1. slots hold the entries of oldest, which do not await, and of refused,
- * which do; count of them.
+ * 1. slots hold the entries of clients and of pairs, which do not await, and of
+ *    refused, which do; count of them.
  * 2. taken is in the order of producer_state_take(); undone from its end, it
  *    leaves what was there before the first.
  * 3. An entry that awaits has no batches.
@@ -28,6 +30,7 @@
 
 #include "storage/producer/txn_ledger_core.h"
 #include "base/list.h"
+#include "storage/producer/producer_memory.h"
 #include "storage/producer/producers.h"
 #include "storage/producer/sequence_run.h"
 
@@ -39,18 +42,24 @@ struct producer_taken;
 struct producer_state {
     struct log_producers producers; /* the interface; first */
     struct txn_ledger ledger;
-    struct producer_entry **slots;  /* private from here on */
-    uint32_t slot_count;            /* a power of two, or 0 */
+    struct producer_entry **slots; /* private from here on */
+    uint32_t slot_count;           /* a power of two, or 0 */
     uint32_t count;
-    struct list oldest;           /* of entries, the longest silent first; */
+    uint32_t pairs_count;         /* of them */
+    uint32_t deep_pairs_count;    /* the same */
+    uint32_t charged_count;       /* the same */
+    struct list clients;          /* of entries, the longest silent first */
+    struct list pairs;            /* the same */
     struct list refused;          /* of those that await */
     struct producer_taken *taken; /* on their way into the log */
     uint32_t taken_count;
     uint32_t taken_capacity;
     int64_t expiration_ms;
-    uint32_t limit; /* of producers; then one that was refused goes, the longest
-                       silent one when there is none; 0: none. May be set after
-                       producer_state_init() */
+    int64_t forgotten_ms; /* the latest seen_ms of an evicted pair; 0: none */
+    /* The owner may set these three after producer_state_init(). */
+    uint32_t limit;                 /* of clients; 0: none */
+    struct producer_memory *memory; /* NULL: pairs count as clients */
+    bool keeps_recent;              /* clients too, beyond the limit */
 };
 
 /* One batch, as it is remembered. */
@@ -61,20 +70,25 @@ struct producer_batch {
     int64_t timestamp;
 };
 
-/* What is known of one producer. */
+/* What is known of one producer. A short entry ends behind batches[0], so only
+ * producer_table_copy() may copy an entry. */
 struct producer_entry {
     int64_t producer_id;
     struct producer_entry *next; /* private; a search reads only these two */
+    struct list node;            /* private */
     int64_t seen_ms;             /* by the broker: wall clock */
     int64_t txn_first_offset;    /* of the open transaction; -1: none */
     int32_t coordinator_epoch;   /* -1: no marker yet; ours say 0 */
-    int32_t awaited_sequence;    /* of its next batch, if it awaits */
     int16_t epoch;
-    bool awaits;   /* nothing of it is in the log: its first was refused */
-    uint8_t count; /* of batches */
+    uint8_t count;     /* of batches */
+    bool awaits : 1;   /* nothing of it is in the log: its first was refused */
+    bool is_short : 1; /* private */
+    bool is_charged : 1; /* private */
+    union {
+        struct sequence_run older; /* of this epoch, before batches[0] */
+        int32_t awaited_sequence;  /* of its next batch, if it awaits */
+    };
     struct producer_batch batches[PRODUCER_STATE_DEPTH]; /* oldest first */
-    struct sequence_run older; /* of this epoch, before batches[0] */
-    struct list node;          /* private */
 };
 
 /* expiration_ms: producer.id.expiration.ms. */
@@ -103,6 +117,14 @@ void producer_state_note(struct producer_state *state,
 void producer_state_clear(struct producer_state *state);
 /* Forgets who has no open transaction and was last seen expiration_ms ago. */
 void producer_state_expire(struct producer_state *state, int64_t wall_ms);
+/* Whether its owner should call producer_state_shed() now and then. */
+static inline bool producer_state_is_large(const struct producer_state *state)
+{
+    return state->charged_count > PRODUCER_ENTRIES_FEW;
+}
+/* Forgets expired producers, and all but the recent ones while memory is short.
+ * Its cost does not grow with the producers that stay. */
+void producer_state_shed(struct producer_state *state, int64_t wall_ms);
 /* NULL: nothing known. */
 const struct producer_entry *
 producer_state_find(const struct producer_state *state, int64_t producer_id);
@@ -113,8 +135,7 @@ const struct producer_entry *
 producer_state_before(const struct producer_state *state,
                       const struct producer_entry *entry, int64_t offset);
 
-/* Producers that were last seen after this wall time are surely still known. It
- * allows for clocks that differ by half the expiration. */
+/* Pairs that were last seen after this wall time are surely still known. */
 int64_t producer_state_complete_since_ms(const struct producer_state *state,
                                          int64_t wall_ms);
 
@@ -124,7 +145,8 @@ const struct producer_entry *
 producer_state_next(const struct producer_state *state,
                     const struct producer_entry *entry);
 
-/* The entry of the producer, made when there is none; it has no epoch then. */
+/* The entry of the producer, made when there is none; it has no epoch then.
+ * The entry of a pair has room for only one batch. */
 struct producer_entry *producer_state_put(struct producer_state *state,
                                           int64_t producer_id);
 

@@ -745,6 +745,7 @@ static void every_setting_keeps_its_limits(void **state)
         {"limits.partitions_per_topic", "1", "0", "100000", "100001"},
         {"limits.partitions", "1", "0", "1000000", "1000001"},
         {"limits.producers", "1", "0", "1000000", "1000001"},
+        {"limits.producer_memory", "1MiB", "1023KiB", "99TiB", "99999999TiB"},
         {"limits.groups", "1", "0", "1000000", "1000001"},
         {"limits.slow_request", "0", "-1ms", "1d", "25h"},
         {"limits.slow_transaction", "1ms", "0", "1d", "25h"},

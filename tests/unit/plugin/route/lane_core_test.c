@@ -608,7 +608,7 @@ static void a_new_epoch_begins_at_0_and_ends_the_old_one(void **state)
 static void
 a_client_that_was_forgotten_sends_parts_in_an_epoch_of_their_own(void **state)
 {
-    replay("lane clients=1\n"
+    replay("lane clients=1 detached\n"
            "arrive a id=7\n"
            "    ask about a\n"
            "split a 1:0\n"
@@ -880,7 +880,7 @@ static void parts_in_a_queue_get_new_numbers_too(void **state)
 /* The lane had forgotten the client, so the retry was a new batch. */
 static void of_two_receipts_for_a_batch_the_later_one_counts(void **state)
 {
-    replay("lane clients=1\n"
+    replay("lane clients=1 detached\n"
            "arrive a id=7\n"
            "    ask about a\n"
            "split a 1:0\n"
@@ -933,7 +933,7 @@ a_client_that_only_the_log_remembers_is_forgotten_in_time(void **state)
 static void
 a_note_tells_that_homes_remember_a_client_in_a_new_epoch(void **state)
 {
-    replay("lane journal=100 clients=1\n"
+    replay("lane journal=100 clients=1 detached\n"
            "arrive a id=7\n"
            "    ask about a\n"
            "split a 1:0\n"

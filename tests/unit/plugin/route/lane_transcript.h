@@ -5,15 +5,20 @@
  * anew, and compares it whole.
  *
  *   lane [clients=N] [expiration=MS] [journal=BYTES] [note=BYTES] [full=BYTES]
- *                             before the first event; the partition is 0
+ *        [free=N] [runs]      before the first event; the partition is 0
+ *        [detached]           its topic has no plugins any more
+ *   memory PERCENT            of limits.producer_memory that others use
+ *   down 1    up 1            the metadata says whether a home takes writes
  *   arrive r [id=7] [epoch=0] [seq=0] [n=1] [early]   r names the request
  *            [wary]           it follows a refusal
  *            [txn=1]          the serial of its open gate
  *            [kip890]         each transaction has its own epoch
  *            [late]           it may be a late retry
+ *            [old]            its client may skip a rejected batch
  *   closed id=7 txn=1 [epoch=0]           that gate closes; the markers' epoch
  *   stays r    rejected r     what the plugin says, or:
  *   split r 1:0-2 2:3,5 x:4   records of each home; x: of another topic
+ *   deferred r                the plugin cannot be asked now
  *   hopeless r                a retry can never be cut
  *   written r at=10    stored r at=10    failed r     a whole batch
  *   journaled N        unjournaled N                  a write of the journal
@@ -53,6 +58,7 @@ enum {
     TRANSCRIPT_RUNS = 8,
     TRANSCRIPT_REQUESTS = 32,
     TRANSCRIPT_WRITES = 64,
+    TRANSCRIPT_PERCENT_BYTES = 1 << 20, /* far more than the lane takes */
 };
 
 struct transcript_request {
@@ -73,6 +79,10 @@ struct transcript {
     int64_t open_id; /* of the gate that is open at a restart */
     int64_t open_serial;
     int64_t now_ms;
+    struct producer_memory memory;
+    int64_t others_bytes; /* of it */
+    uint32_t down;        /* a bit for each partition */
+    bool is_detached;
     char text[TRANSCRIPT_BYTES];
     size_t len;
 };
@@ -260,6 +270,8 @@ static void transcript_arrive(struct transcript *t, const char *line)
         .serial = transcript_number(line, "txn", 0),
         .may_retry_late = strstr(line, " late") != NULL,
         .begins_at_zero = strstr(line, " kip890") != NULL,
+        .may_skip = strstr(line, " old") != NULL,
+        .is_detached = t->is_detached,
         .bytes = 100,
         .follows_refusal = strstr(line, " wary") != NULL,
         .answer_written = strstr(line, " early") != NULL};
@@ -400,8 +412,29 @@ static void transcript_log(struct transcript *t, const char *line)
     lane_seed_log(t->lane, &entry);
 }
 
+static bool transcript_takes_writes(const void *arg, struct receipt_home home)
+{
+    const struct transcript *t = arg;
+
+    return (t->down >> home.partition & 1) == 0;
+}
+
+static void transcript_use_memory(struct transcript *t, int64_t percent)
+{
+    int64_t bytes = percent * TRANSCRIPT_PERCENT_BYTES;
+
+    producer_memory_charge(&t->memory, bytes - t->others_bytes);
+    t->others_bytes = bytes;
+}
+
 static void transcript_open(struct transcript *t, const char *line)
 {
+    budget_init(&t->memory.budget, UINT64_C(100) * TRANSCRIPT_PERCENT_BYTES);
+    t->is_detached = strstr(line, " detached") != NULL;
+    t->options.memory = &t->memory;
+    t->options.homes = (struct lane_homes){transcript_takes_writes, t};
+    t->options.saves_runs = strstr(line, " runs") != NULL;
+    t->options.entries_free = (uint32_t)transcript_number(line, "free", 0);
     t->options.expiration_ms = transcript_number(line, "expiration", 1000000);
     t->options.clients_max = (uint32_t)transcript_number(line, "clients", 1000);
     t->options.journal_bytes =
@@ -418,7 +451,30 @@ static void transcript_decide(struct transcript *t, const char *line,
     struct lane_decision decision = {
         .verdict = verdict, .err = ERR_INVALID_RECORD, .now_ms = t->now_ms};
 
+    if (line[0] == 'd') {
+        decision.err = ERR_NOT_ENOUGH_REPLICAS;
+    }
     lane_decided(t->lane, transcript_request(t, line), &decision, &t->effects);
+}
+
+/* Events of the lane's surroundings. False: the line is not one of them. */
+static bool transcript_change(struct transcript *t, const char *verb,
+                              const char *word)
+{
+    int64_t number = strtoll(word, NULL, 10);
+
+    if (strcmp(verb, "after") == 0) {
+        t->now_ms += number;
+    } else if (strcmp(verb, "memory") == 0) {
+        transcript_use_memory(t, number);
+    } else if (strcmp(verb, "down") == 0) {
+        t->down |= 1U << number;
+    } else if (strcmp(verb, "up") == 0) {
+        t->down &= ~(1U << number);
+    } else {
+        return false;
+    }
+    return true;
 }
 
 static void transcript_event(struct transcript *t, const char *line)
@@ -434,7 +490,7 @@ static void transcript_event(struct transcript *t, const char *line)
         transcript_arrive(t, line);
     } else if (strcmp(verb, "stays") == 0) {
         transcript_decide(t, line, LANE_STAYS);
-    } else if (strcmp(verb, "rejected") == 0) {
+    } else if (strcmp(verb, "rejected") == 0 || strcmp(verb, "deferred") == 0) {
         transcript_decide(t, line, LANE_REJECTED);
     } else if (strcmp(verb, "hopeless") == 0) {
         transcript_decide(t, line, LANE_FAILED);
@@ -465,13 +521,11 @@ static void transcript_event(struct transcript *t, const char *line)
         lane_tick(t->lane, t->now_ms, &t->effects);
     } else if (strcmp(verb, "abandon") == 0) {
         lane_abandon(t->lane, ERR_NOT_LEADER_OR_FOLLOWER, &t->effects);
-    } else if (strcmp(verb, "after") == 0) {
-        t->now_ms += atoi(word);
     } else if (strcmp(verb, "restart") == 0) {
         transcript_restart(t, line);
     } else if (strcmp(verb, "log") == 0) {
         transcript_log(t, line);
-    } else {
+    } else if (!transcript_change(t, verb, word)) {
         must(strcmp(verb, "seeded") == 0);
         lane_seeded(t->lane, t->now_ms);
     }
@@ -514,6 +568,7 @@ static void replay(const char *text)
     transcript_play(t, text);
     assert_string_equal(t->text, text);
     lane_close(t->lane);
+    assert_int_equal(producer_memory_used(&t->memory), t->others_bytes);
     lane_effects_fini(&t->effects);
     for (int i = 0; i < TRANSCRIPT_WRITES; i++) {
         mem_free((void *)(uintptr_t)t->writes[i].ptr);
