@@ -111,13 +111,13 @@ def producing(cluster, timeout_ms):
 def test_a_rejection_behind_a_split_batch_doubles_nothing(cluster):
     home = cluster.leader(TOPIC, 1)
     with producing(cluster, 500) as (proxy, producer):
-        home.stop()
+        home.pause()
         proxy.hooks = [lambda _: proxy.wait_sent(3)]
         producer.send(b"c d", b"01")
         producer.send(b"bad e")
         producer.send(b"f g", b"01")
         until("the split batch is repeated", lambda: len(proxy.codes) > 3)
-        cluster.start(home)
+        home.resume()
         assert producer.finish() == [b"bad", b"e"]
     assert (read(cluster, 0), read(cluster, 1)) == (b"a c f", b"b d g")
 
@@ -128,12 +128,12 @@ def test_a_batch_behind_a_timed_out_one_doubles_nothing(cluster):
     epoch, and librdkafka 2.0 ends with a fatal error."""
     home = cluster.leader(TOPIC, 1)
     with producing(cluster, 500) as (proxy, producer):
-        home.stop()
+        home.pause()
         proxy.hooks = [lambda _: (producer.send(b"e f", b"01"),
                                   proxy.wait_sent(2))]
         producer.send(b"c d", b"01")
         until("both batches are answered", lambda: len(proxy.codes) > 1)
-        cluster.start(home)
+        home.resume()
         assert producer.finish() == []
     assert (read(cluster, 0), read(cluster, 1)) == (b"a c e", b"b d f")
 
@@ -201,13 +201,13 @@ def test_a_success_behind_a_timed_out_batch_does_not_end_the_producer(cluster):
     The third is then the oldest batch, for which a sequence error is fatal."""
     home = cluster.leader(TOPIC, 1)
     with producing(cluster, 500) as (proxy, producer):
-        home.stop()
+        home.pause()
         proxy.hooks = [lambda _: (proxy.wait_sent(2), producer.send(b"g h"),
                                   proxy.wait_sent(3))]
         producer.send(b"c d", b"01")
         producer.send(b"e f")
         until("all batches are answered", lambda: len(proxy.codes) > 2)
-        cluster.start(home)
+        home.resume()
         assert producer.finish() == []
     assert (read(cluster, 0), read(cluster, 1)) == (b"a c e f g h", b"b d")
 

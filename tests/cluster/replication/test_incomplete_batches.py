@@ -60,10 +60,11 @@ def test_no_batch_succeeds_behind_one_whose_home_is_down(new_cluster,
     sender = Sender(cluster)
     sender.send(b"first", 1)
     sender.finish()
-    home.stop()
+    home.pause()  # the metadata does not show it yet, so both batches begin
     sender.send(b"A", 1)
     sender.send(b"B", 0)
     until("B is stored", lambda: stored(cluster, 0) == [b"B"])
+    home.kill()
     if new_leader:
         reassign(cluster, [spare.id])
     sender.poll(3)  # requests time out, and are repeated
@@ -110,8 +111,9 @@ def test_no_success_directly_follows_a_retriable_error(new_cluster):
             return answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
 
         until("the lane has begun", lambda: send(0) == 0)
-        home.stop()
+        home.pause()
         assert send(1, timeout_ms=1) == TIMED_OUT
+        home.kill()
         cluster.start(home)
         cluster.at_leader(TOPIC, 0,
                           lambda other: calls.produce(other, TOPIC, batch(1)))
@@ -127,7 +129,6 @@ def test_a_second_batch_does_not_overtake_a_refused_first_one(new_cluster):
     home = cluster.others(lane)[0]
     reassign(cluster, [lane.id], [home.id])
     placing.create_on(lane, "marks", [lane.id])
-    home.stop()
     with lane.connect() as connection:
         producer = calls.producer_id(connection)
         first, second = (records.batch([b"%d" % n], producer=(producer, 0, n))
@@ -140,13 +141,14 @@ def test_a_second_batch_does_not_overtake_a_refused_first_one(new_cluster):
             until("the broker has read it",
                   lambda: len(cluster.read("marks")) > marks)
 
+        home.pause()
         sent = [ask.send(connection, TOPIC, records.batch([b"x"]),
                          timeout_ms=120000)]
         send_and_wait(first)
         placing.create_on(lane, "late", [lane.id])
         cluster.produce("late", [b"open"])
         send_and_wait(second)
-        cluster.start(home)
+        home.resume()
         assert [ask.receive(connection, one)["ErrorCode"] for one in sent] == [
             0, UNKNOWN_TOPIC, 0, NOT_LEADER, 0]
         calls.append(connection, "late", first, second)

@@ -126,12 +126,13 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
         assert refused[0]["ErrorCode"] == NOT_LEADER
         assert "limits.producer_memory" in refused[0]["ErrorMessage"]
 
-        (_, _, text, remedy), = problems(served.broker.bootstrap)
+        (_, _, text, remedy), = problems(served.broker.bootstrap,
+                                         served.broker.dir())
         assert "new producers of t wait" in text
         assert "limits.producer_memory" in remedy and "narrow" in remedy
         metrics = Pages(served.broker).metrics()
-        assert value(metrics, "tidemark_producer_memory_bytes") >= 3 << 18
-        assert value(metrics, "tidemark_producers_forgotten_early_total") == 0
+        assert value(metrics, "producer_memory_bytes") >= 3 << 18
+        assert value(metrics, "producers_forgotten_early_total") == 0
 
         assert not fleet.offer(connection, known[0][1])
         assert not fleet.offer(connection, fleet.make(known[0][0], [0], 1))
@@ -141,7 +142,7 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
             calls.append(connection, "plain", records.batch(
                 [b"v"], producer=(1_000_000 + number, 0, 0)))
         assert value(Pages(served.broker).metrics(),
-                     "tidemark_producers_forgotten_early_total") == 10
+                     "producers_forgotten_early_total") == 10
 
         for record in fleet.ledger.sent:
             record.error = "waits" if record.producer == producer else None
@@ -152,7 +153,7 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
         calls.delete(connection, "small")
         calls.delete(connection, "t")
         until(lambda: value(Pages(served.broker).metrics(),
-                            "tidemark_producer_memory_bytes") == 0)
+                            "producer_memory_bytes") == 0)
 
 
 def test_whole_batches_are_remembered_beyond_limits_producers(tmp_path):
