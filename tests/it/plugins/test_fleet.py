@@ -3,74 +3,23 @@ stored once, and new producers wait when the broker cannot remember more."""
 import pytest
 
 import calls
-import reader_check
 import records
 from commands import problems
+from fleets import DIGITS, Fleet
 from http_clients import LISTENER, Pages, value
-from plugin_folders import RETRIABLE
 from serving import serving
 from waiting import until
 
 pytestmark = pytest.mark.ours
 
-PLUGINS = {"digits": "return function(key) return tonumber(key) end"}
+PLUGINS = {"digits": DIGITS}
 NOT_LEADER = 6
 
 
-class Fleet:
-    """Producers that send a record for each of `homes` in every batch."""
-
-    def __init__(self, served, partitions, homes, topic="t"):
-        served.declare(topic, "", f'partitions = {partitions}, '
-                                  'partitioner = "digits"')
-        self.topic, self.partitions = topic, partitions
-        self.keys = [b"%d" % home for home in range(homes)]
-        self.ledger = reader_check.Ledger(topic, lambda key, _: int(key))
-
-    def make(self, producer, lanes, turn):
-        """The producer's batch of this turn for each lane."""
-        made = {}
-        for lane in lanes:
-            values = [b"%d %d %d %s" % (producer, lane, turn, key)
-                      for key in self.keys]
-            for key, one in zip(self.keys, values, strict=True):
-                self.ledger.add(producer, key, one, lane)
-            made[lane] = records.batch(values, key=self.keys, producer=(
-                producer, 0, turn * len(values)))
-        return made
-
-    def request(self, batches):
-        return {"Acks": -1, "TimeoutMs": 60_000, "TopicData": [
-            {"Name": self.topic, "PartitionData": [
-                {"Index": lane, "Records": data}
-                for lane, data in batches.items()]}]}
-
-    def offer(self, connection, batches):
-        """The parts of the answer that have an error."""
-        topic, = connection.call("Produce", 9,
-                                 **self.request(batches))["Responses"]
-        return [p for p in topic["PartitionResponses"] if p["ErrorCode"]]
-
-    def deliver(self, connection, batches):
-        def is_stored():
-            codes = {p["ErrorCode"] for p in self.offer(connection, batches)}
-            assert codes <= set(RETRIABLE)
-            return not codes
-        until(is_stored, 60)
-
-    def read(self, connection, index):
-        offset = 0
-        while data := calls.fetch(connection, self.topic, offset,
-                                  partition=index)["Records"]:
-            for batch in records.batches(data):
-                for at, key, one in batch.records():
-                    offset = at + 1
-                    yield reader_check.Stored((self.topic, index), at, key, one)
-
-    def assert_exact(self, connection):
-        self.ledger.assert_exact([
-            record for index in range(self.partitions)
-            for record in self.read(connection, index)])
+def declare(served, partitions, homes, topic="t"):
+    served.declare(topic, "", f'partitions = {partitions}, '
+                              'partitioner = "digits"')
+    return Fleet(topic, partitions, homes)
 
 
 def restart(served):
@@ -87,7 +36,7 @@ def test_a_fleet_is_exact_through_kills(tmp_path, producers, lanes, homes):
     """At each kill, the first producer lacks its answers, and the last one has
     a request under way. They repeat theirs after the others have sent more."""
     with serving(tmp_path, PLUGINS) as served:
-        fleet = Fleet(served, 100, homes)
+        fleet = declare(served, 100, homes)
         with served.connect() as connection:
             first, *others, last = (calls.producer_id(connection)
                                     for _ in range(producers))
@@ -113,8 +62,8 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
     settings = {"limits.producer_memory": "1MiB", "limits.producers": 50}
     with (serving(tmp_path, PLUGINS, **LISTENER, **settings) as served,
           served.connect() as connection):
-        small = Fleet(served, 2, 2, "small")
-        fleet = Fleet(served, 20, 20)
+        small = declare(served, 2, 2, "small")
+        fleet = declare(served, 20, 20)
         known = []
         while True:
             producer = calls.producer_id(connection)
@@ -158,7 +107,7 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
 
 def test_whole_batches_are_remembered_beyond_limits_producers(tmp_path):
     with serving(tmp_path, PLUGINS, **{"limits.producers": 5}) as served:
-        fleet = Fleet(served, 2, 1)
+        fleet = declare(served, 2, 1)
         sent = [fleet.make(1_000_000 + n, [0], 0) for n in range(20)]
         for _ in range(2):
             restart(served)

@@ -51,9 +51,10 @@ def test_pipelined_requests_wait_while_many_parts_are_open(spreading):
     assert is_sanitized(process) or process.peak_mib() - before < 48
 
 
-def test_a_pair_of_partitions_costs_a_producer_about_450_bytes(spreading):
-    """As plugins/REFERENCE.md states. Each producer sends more batches than a
-    partition remembers; the first one also opens the logs and journals."""
+def test_a_pair_of_partitions_costs_a_producer_under_400_bytes(spreading):
+    """As plugins/REFERENCE.md states for the first 1,000 busy pairs. Each
+    producer sends more batches than a partition remembers; the first one also
+    opens the logs and journals."""
     def use_all_pairs(connection):
         producer = producer_id(connection)
         for turn in range(6):
@@ -67,4 +68,4 @@ def test_a_pair_of_partitions_costs_a_producer_about_450_bytes(spreading):
         before = process.peak_mib()
         use_all_pairs(connection)
     pair_bytes = (process.peak_mib() - before) * 2**20 / PARTITIONS**2
-    assert is_sanitized(process) or pair_bytes < 600
+    assert is_sanitized(process) or pair_bytes < 400
