@@ -3,7 +3,7 @@
 #include "plugin/route/drain.h"
 
 #include "base/mem.h"
-#include "plugin/route/route.h"
+#include "cluster/controller/controller.h"
 
 enum {
     DRAIN_MS = 2000,
@@ -70,7 +70,7 @@ static void drain_call_peer(struct drain *drain, int32_t peer)
                                      .early = drain_peer_finished,
                                      .done = drain_peer_replied};
     drain->busy_count++;
-    mesh_call(route_mesh(drain->route), &asked->call);
+    mesh_call(controller_mesh(drain->controller), &asked->call);
 }
 
 static void drain_check(struct env_timer *timer)
@@ -88,7 +88,7 @@ static void drain_check(struct env_timer *timer)
 
 void drain_start(struct drain *drain, void (*done)(void *arg), void *arg)
 {
-    const struct image *image = route_image(drain->route);
+    const struct image *image = controller_image(drain->controller);
     struct env *env = loop_env(loop_current());
 
     atomic_store(&drain->is_stopping, true);
@@ -98,7 +98,7 @@ void drain_start(struct drain *drain, void (*done)(void *arg), void *arg)
 
         if (image->feature_level >= DRAIN_FEATURE_LEVEL &&
             peer->state == BROKER_LIVE &&
-            peer->id != route_node_id(drain->route)) {
+            peer->id != controller_node_id(drain->controller)) {
             drain_call_peer(drain, peer->id);
         }
     }
@@ -132,7 +132,7 @@ static void drain_release(struct mesh_request *request)
 static void drain_check_hold(struct env_timer *timer)
 {
     struct drain_hold *hold = container_of(timer, struct drain_hold, timer);
-    const struct image *image = route_image(hold->drain->route);
+    const struct image *image = controller_image(hold->drain->controller);
     struct env *env = loop_env(loop_current());
 
     if (!brokers_is_live(image->brokers, hold->request->from) ||

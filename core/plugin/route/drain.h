@@ -15,13 +15,13 @@
 
 #include "cluster/rpc/mesh.h"
 
-struct route;
+struct controller;
 
 enum { DRAIN_KIND = 3 }; /* of the call, on a PARTS link; it has no body */
 
-/* One for each broker. Zero is valid, once `route` is set. */
+/* One for each broker. Zero is valid, once `controller` is set. */
 struct drain {
-    const struct route *route;
+    struct controller *controller;
     _Atomic int64_t open_count; /* of batches in lanes */
     _Atomic int32_t holds;      /* by brokers that stop, this one included */
     _Atomic bool is_stopping;

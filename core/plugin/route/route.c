@@ -31,7 +31,7 @@ struct route *route_open(const struct route_options *options)
     for (size_t i = 0; i < LOOPS_MAX; i++) {
         route->loops[i] = delivery_loop_new(route);
     }
-    route->drain.route = route;
+    route->drain.controller = options->controller;
     delivery_listen(route);
     return route;
 }
