@@ -3,10 +3,12 @@ the open batches first. So no batch is left half stored."""
 import contextlib
 import itertools
 import threading
+import time
 
 import confluent_kafka
 import pytest
 
+import ask
 import calls
 import reader_check
 import records
@@ -104,6 +106,38 @@ def test_a_stop_doubles_nothing_without_idempotence(new_cluster):
     load.ledger.assert_exact(read(cluster))
 
 
+def split(value, producer):
+    return records.batch([value] * 2, key=[b"0", b"1"],
+                         producer=(producer, 0, 0))
+
+
+@pytest.mark.slow
+def test_a_stop_waits_for_the_open_batch_of_another_broker(new_cluster):
+    """A paused follower delays the receipt, for less than a stop waits. The
+    batch that comes meanwhile is not begun."""
+    cluster = start(new_cluster, 1)
+    lane = cluster.controller()
+    home, follower = cluster.others(lane)
+    reassign(cluster, [lane.id], [home.id])
+    reassign(cluster, [lane.id, follower.id])
+    cluster.produce(TOPIC, [b"0"], key=b"0")
+    journal = "__lanes." + TOPIC
+    with lane.connect() as first, lane.connect() as second:
+        follower.pause()
+        ask.send(first, TOPIC, split(b"open", 7))
+        until("the receipt is written", lambda: lane.on_disk(journal))
+        home.process.terminate()
+        time.sleep(0.3)  # a stop that does not wait would be over
+        ask.send(second, TOPIC, split(b"late", 8))
+        follower.resume()
+        assert [ask.receive(one)["ErrorCode"] for one in (first, second)] == [
+            0, NOT_ENOUGH_REPLICAS]
+    assert home.ended() == 0
+    cluster.start()
+    assert [[value for _, value in cluster.read(TOPIC, index)]
+            for index in (0, 1)] == [[b"0", b"open"], [b"open"]]
+
+
 def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
     """The metadata does not show it. Another producer's batch is not begun."""
     cluster = write_plugin(new_cluster(3, CONFIG % 1), BY_KEY)
@@ -122,10 +156,6 @@ def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
         until("the disk is full", lambda: calls.produce(
             connection, TOPIC, records.batch([b"x"], key=b"1"),
             partition=1)["ErrorCode"])
-
-    def split(value, producer):
-        return records.batch([value] * 2, key=[b"0", b"1"],
-                             producer=(producer, 0, 0))
 
     with lane.connect() as waiting, lane.connect() as other:
         waiting.send("Produce", 9, **calls.to_produce(
