@@ -10,7 +10,7 @@
 enum doctor_status {
     DOCTOR_OK,
     DOCTOR_PROBLEM,
-    DOCTOR_ADVICE,  /* it works, but could be faster */
+    DOCTOR_ADVICE,  /* a warning that does not change the exit code */
     DOCTOR_SKIPPED, /* it could not be checked; text says why */
 };
 

@@ -20,7 +20,7 @@ static enum err keys_check_here(struct doctor *doctor, const char *folder,
         struct key_problems found = key_problems_find(&look, &doctor->arena);
 
         for (size_t i = 0; i < found.count; i++) {
-            doctor_tell(doctor, "keys", DOCTOR_PROBLEM, found.items[i].text,
+            doctor_tell(doctor, "keys", DOCTOR_ADVICE, found.items[i].text,
                         found.items[i].remedy);
         }
         plan_look_close(&look);
@@ -38,8 +38,8 @@ static void keys_take_row(void *arg, const struct jsontree *row,
     (void)text;
     if (status.len > 0) {
         doctor_tell(arg, "keys",
-                    str_eq(status, STR_LIT("problem")) ? DOCTOR_PROBLEM
-                                                       : DOCTOR_SKIPPED,
+                    str_eq(status, STR_LIT("advice")) ? DOCTOR_ADVICE
+                                                      : DOCTOR_SKIPPED,
                     jsontree_member(row, "text")->text,
                     jsontree_member(row, "remedy")->text);
     }

@@ -73,7 +73,7 @@ def test_the_advice_of_several_brokers_is_shown_once(cluster: Cluster) -> None:
         assert "(and on 2 more)" in text
 
 
-def test_one_broker_can_rule_out_a_fixed_partition(cluster: Cluster) -> None:
+def test_narrow_is_advised_even_if_records_stay(cluster: Cluster) -> None:
     leaders = [cluster.leader("spread", lane) for lane in range(PARTITIONS)]
     node = leaders[0]
     own = [lane for lane, leader in enumerate(leaders) if leader is node]
@@ -85,7 +85,7 @@ def test_one_broker_can_rule_out_a_fixed_partition(cluster: Cluster) -> None:
             send(connection, "spread", data, partition=lane)
             assert receive(connection)["ErrorCode"] == 0
     doctor = ("doctor", "--server", node.bootstrap)
-    assert node.cli(*doctor).stdout.count("name one fixed partition") == 1
+    assert node.cli(*doctor).stdout.count('"spread-producer"') == 1
     cluster.produce("spread", [b"stays"],
                     leaders.index(cluster.others(node)[0]))
-    assert "name one fixed partition" not in node.cli(*doctor).stdout
+    assert node.cli(*doctor).stdout.count('"spread-producer"') == 1

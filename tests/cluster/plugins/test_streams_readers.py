@@ -51,7 +51,7 @@ def test_repartition_is_the_remedy(tmp_path, record_property):
         with running(site, "plain"):
             joined = site.values("plain", 2000).count("known")
             assert joined < 1000
-            assert 'Streams group "plain"' in site.run("doctor", code=1)
+            assert 'Streams group "plain"' in site.run("doctor")
         until(lambda: not site.rows("sql", "select * from members"), 60,
               pause=0.5)
         (tmp_path / "config.lua").write_text(CONFIG % BY_SIZE.replace(

@@ -208,6 +208,9 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     (tmp_path / "my-plugins/split.lua").write_text(
         "return { api = 1, on_record = function() end }")
     *view, absent = examples["Views"]
+    *placing, keep = examples["Partitioners"][:4]
+    narrow = [line.removeprefix("narrow = {").removesuffix("}")
+              for line in examples["Partitioners"][4:]]
     (tmp_path / "config.lua").write_text("\n".join([
         *examples["Broker"],
         f"security.users.a = {{ {password}, {roles} }}",
@@ -220,8 +223,9 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  {{ bind = '127.0.0.1:3', {names} }},",
         f"  {{ bind = '127.0.0.1:2', tls = {{ {join(own)} }} }} }}",
         f"topics = {{ a = {{ {join(examples['Topics'])} }},",
-        f"  c = {{ partitioner = {{ 'by-country', "
-        f"{join(examples['Partitioners'])} }} }},",
+        f"  c = {{ partitioner = {{ 'by-country', {join(placing)} }} }},",
+        f"  e = {{ partitions = 4, partitioner = {{ 'by-country', {keep},",
+        f"    narrow = {{ {join(narrow)} }} }} }},",
         f"  d = {{ dead_letter = {{ {retention} }}, serializers = {{ {{",
         f"  'redact', mask = {{ 'a' }}, {join(examples['Serializers'])} }} }} }},",
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",

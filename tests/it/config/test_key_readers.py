@@ -40,9 +40,13 @@ def warnings(site, config):
             if "warning: " in line and "to another partition" not in line]
 
 
-def key_problems(site, code):
-    return [f[2] for f in doctor(site.bootstrap, site.data, code)
-            if f[0] == "keys"]
+def key_findings(site):
+    """They are advice, so doctor exits with 0."""
+    return [f for f in doctor(site.bootstrap, site.data, 0) if f[0] == "keys"]
+
+
+def key_problems(site):
+    return [finding[2] for finding in key_findings(site)]
 
 
 def join_streams(raw, group, *topics):
@@ -68,7 +72,7 @@ def test_the_first_examples_get_no_warning(site):
                   "topics.ids = topics.t")
         assert warnings(site, config) == []
         site.apply(config)
-        assert key_problems(site, 0) == []
+        assert key_problems(site) == []
 
 
 def test_the_plan_counts_split_keys_and_their_deletions(site):
@@ -108,13 +112,13 @@ def test_plan_and_doctor_name_the_groups_of_kafka_streams(site):
                 " call repartition()") in warnings(site, config)[-1]
         assert warnings(site, topic("partitioner = 'murmur2'")) == []
         site.apply(config)
-        assert key_problems(site, 0) == []
+        assert key_problems(site) == []
         join_streams(raw, "later", "t", "customers")
-        [text] = key_problems(site, 1)
+        [text] = key_problems(site)
         assert text.startswith('topic "t": its partitioner by-field does not')
         assert text.endswith('in the Kafka Streams group "later"')
         site.apply(topic("partitioner = 'murmur2'"))
-        assert key_problems(site, 0) == []
+        assert key_problems(site) == []
 
 
 def test_a_lookup_takes_the_newest_record_after_its_topic_grew(site):
@@ -128,7 +132,7 @@ def test_a_lookup_takes_the_newest_record_after_its_topic_grew(site):
       on_record = function(r)
         tm.emit { value = tm.lookup('t', r.key) or 'none' } end }""")
     site.send("t", *({"key": key, "value": "old"} for key in KEYS))
-    assert key_problems(site, 0) == []
+    assert key_problems(site) == []
     [text] = warnings(site, config(6, "true"))
     assert "the old and deleted values of moved keys would stay" in text
     site.apply(config(6, "true"))
@@ -137,7 +141,7 @@ def test_a_lookup_takes_the_newest_record_after_its_topic_grew(site):
     site.apply(config(6))
     site.send("orders", *({"key": key, "value": "x"} for key in KEYS))
     assert site.values("named", 100) == ["none", "new"] * 50
-    [found] = [f for f in doctor(site.bootstrap, site.data) if f[0] == "keys"]
+    [found] = key_findings(site)
     moved = site.rows("sql", found[3].split('"')[1])
     assert f"{len(moved)} of 100 sampled keys have an old value" in found[2]
 
@@ -148,16 +152,16 @@ def test_doctor_reads_both_ends_and_spares_keys_that_moved_cleanly(site):
         append(raw, "t", batch([b"old"], key=b"k", timestamp=1000),
                batch([None], key=b"k", timestamp=2000))
         append(raw, "t", batch([b"new"], key=b"k", timestamp=3000), partition=1)
-        assert key_problems(site, 0) == []
+        assert key_problems(site) == []
         append(raw, "t", batch([b"old"], key=b"j"), partition=2)
         for index in 2, 3:  # more than a sample takes of either end
             keys = [b"%d-%d" % (index, n) for n in range(5000)]
             append(raw, "t", batch(keys, key=keys), partition=index)
         append(raw, "t", batch([None], key=b"j"), partition=3)
-    [text] = key_problems(site, 1)
+    [text] = key_problems(site)
     assert "(a deletion for 1)" in text
     site.apply(topic("config = { ['cleanup.policy'] = 'delete' }", 100))
-    assert key_problems(site, 0) == []
+    assert key_problems(site) == []
 
 
 def test_doctor_checks_keys_from_another_machine(start_broker, tmp_path):
@@ -168,7 +172,7 @@ def test_doctor_checks_keys_from_another_machine(start_broker, tmp_path):
     for partition in 0, 1:
         site.run("produce", "t", "--key", "k", "--partition", partition, "v")
     site.add_runner()
-    assert "1 of 1 sampled keys has an old" in site.remote("doctor", code=1)
+    assert "1 of 1 sampled keys has an old" in site.remote("doctor")
 
 
 def test_tenant_warns_until_the_file_says_who_may_use_pinned_partitions(site):
