@@ -38,7 +38,13 @@ def test_killed_before_each_write_and_sync(each, file):
         run.live_on("nothing")
 
 
-def leave_only_a_receipt(node, stamp=None):
+class LargeSplitter(Splitter):
+    def batch(self, index):
+        return batch([b"s-%d-" % number for number in range(800)],
+                     producer=(*self.producer, 0))
+
+
+def leave_only_a_receipt(node, stamp=None, kind=Splitter):
     """Kills the broker between the receipt of a batch and its parts."""
     arm = node.folder / "arm"
     if stamp is not None:
@@ -46,7 +52,7 @@ def leave_only_a_receipt(node, stamp=None):
     node.start(FAULT_PATHS="/log/__lanes.orders-0/00000000000000000000.log",
                FAULT_CALLS="sync", FAULT_HOW="kill", FAULT_AT=1, FAULT_ARM=arm)
     with node.connect() as connection:
-        producer = Splitter(new_producer(connection))
+        producer = kind(new_producer(connection))
         arm.touch()
         producer.send(connection, 0)
         assert node.ended() == -9
@@ -65,6 +71,16 @@ def test_a_retry_keeps_the_verdicts_of_a_replaced_plugin(node, before, after,
         letter, = stored_batches(connection, DLQ)
     assert b"sift.lua:4: bad for v" + before.encode() in letter.body
     assert b"bad for v2" not in letter.body
+
+
+def test_a_retry_through_a_slow_plugin_takes_turns(node):
+    producer = leave_only_a_receipt(node, "1", LargeSplitter)
+    write_plugins(node.folder / "plugins", sift=letters.script().replace(
+        "  local n =", "  for _ = 1, 200000 do end\n  local n ="))
+    producer.run(node.start(), 1)
+    kept, dead = letters.wanted(800)
+    assert read_both(node) == [[b"s-%d-1" % n for n in kept],
+                               [b"s-%d-" % n for n in dead]]
 
 
 def test_a_retry_is_encoded_by_the_new_codec(node):

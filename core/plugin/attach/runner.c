@@ -177,8 +177,6 @@ static struct breaker_time runner_read_clocks(void)
 struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                             struct why *why)
 {
-    struct plugin **state = &runner->states[call->thread];
-
     if (runner->attachment.mode == ATTACHMENT_SHADOW) {
         call->begun = runner_read_clocks();
     }
@@ -190,6 +188,14 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                       runner->last_failure.text);
     }
     must(pthread_mutex_unlock(&runner->lock) == 0);
+    return runner_resume(runner, call, why);
+}
+
+struct plugin *runner_resume(struct runner *runner, struct runner_call *call,
+                             struct why *why)
+{
+    struct plugin **state = &runner->states[call->thread];
+
     if (runner->program == NULL) {
         (void)why_set(why, ERR_INVALID, "it could not be loaded: %s",
                       runner->problem);

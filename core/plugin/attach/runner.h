@@ -76,6 +76,9 @@ struct runner_call {
  * not be loaded, and why says so. runner_leave() must follow in both cases. */
 struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                             struct why *why);
+/* The same for a further turn of the call, which may have another thread. */
+struct plugin *runner_resume(struct runner *runner, struct runner_call *call,
+                             struct why *why);
 /* Counts failures, withheld values, timeouts and trips, and reports. */
 void runner_leave(struct runner *runner, const struct runner_call *call);
 /* A view thread. Calls router_run(), counts and reports. If the router is
@@ -92,7 +95,7 @@ bool runner_may_log(struct runner *runner, int64_t now_ms);
 int64_t runner_tries_at_ms(struct runner *runner);
 /* Any thread. When the running plugin last withheld a value; 0: never. */
 int64_t runner_withheld_at_ms(const struct runner *runner);
-/* Records that a partitioner has not placed. */
+/* Records that a plugin has not handled. */
 enum runner_mishap {
     RUNNER_MISPLACED, /* they stayed in their client's partition */
     RUNNER_LATE,      /* their batch was dropped after its request's timeout */

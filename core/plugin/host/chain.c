@@ -18,24 +18,6 @@ const char *chain_fate_name(enum chain_fate fate)
     return names[fate];
 }
 
-/* Runs the hook of each member that has it. */
-static enum err chain_run_hook(struct chain_run *run, enum plugin_hook hook,
-                               struct why *why)
-{
-    int32_t count = run->input->members_count;
-    enum err err = ERR_NONE;
-
-    for (int32_t i = 0; i < count && !err; i++) {
-        struct chain_member *member =
-            &run->input->members[run->is_fetch ? count - 1 - i : i];
-
-        if ((member->hooks & PLUGIN_BIT(hook)) != 0) {
-            err = chain_pass_run(run, member, hook, why);
-        }
-    }
-    return err;
-}
-
 /* Whether offsets rise from record to record, as a batch builder requires. */
 static bool chain_is_in_order(const struct chain_input *input)
 {
@@ -71,20 +53,22 @@ static void chain_add_records(const struct chain_run *run,
                               struct batch_builder *builder)
 {
     const struct batch_header *header = run->input->header;
-    bool keeps_offsets = run->is_fetch && chain_is_in_order(run->input);
+    bool keeps_offsets =
+        run->may_cut || (run->is_fetch && chain_is_in_order(run->input));
     struct record_iter iter;
     struct record sent;
 
     record_iter_init(&iter, header, run->input->payload);
-    for (int32_t i = 0; record_iter_next(&iter, &sent); i++) {
-        const struct record *record =
-            run->changes[i] == NULL ? &sent : run->changes[i];
+    for (int32_t i = 0; i < run->end && record_iter_next(&iter, &sent); i++) {
+        struct record *changed = run->changes == NULL ? NULL : run->changes[i];
 
-        if (run->input->is_for_copy && run->changes[i] != NULL) {
-            withheld_clarify(&sent, run->changes[i], run->arena);
+        if (run->input->is_for_copy && changed != NULL) {
+            withheld_clarify(&sent, changed, run->arena);
         }
-        chain_add_record(builder, header, record,
-                         keeps_offsets ? sent.offset_delta : i);
+        if (i >= run->first) {
+            chain_add_record(builder, header, changed == NULL ? &sent : changed,
+                             keeps_offsets ? sent.offset_delta : i);
+        }
     }
 }
 
@@ -114,7 +98,9 @@ static enum err chain_rebuild(const struct chain_run *run,
     chain_begin_batch(header, run->input->payload.len, run->arena, &builder);
     chain_add_records(run, &builder);
     /* Compaction may have removed the last records. */
-    builder.last_offset_delta = header->last_offset_delta;
+    if (run->end == header->record_count) {
+        builder.last_offset_delta = header->last_offset_delta;
+    }
     if (batch_builder_finish(&builder, &out->batch) ||
         batch_header_parse(out->batch.ptr, out->batch.len, &out->header)) {
         return why_set(why, ERR_TOO_LARGE, "the changed batch is too large");
@@ -150,13 +136,73 @@ static struct str *chain_list_plain_values(const struct chain_run *run)
     return values;
 }
 
-static enum err chain_run_all(struct chain_run *run, struct chain_result *out,
-                              struct why *why)
+/* Runs the hook of the current step, if its member has it. */
+static enum err chain_run_step(struct chain_run *run, struct why *why)
+{
+    static const enum plugin_hook hooks[2][2] = {
+        {PLUGIN_ON_PRODUCE, PLUGIN_ENCODE}, {PLUGIN_DECODE, PLUGIN_ON_FETCH}};
+    int32_t count = run->input->members_count;
+    int32_t at = run->step % count;
+    enum plugin_hook hook = hooks[run->is_fetch][run->step / count];
+    struct chain_member *member =
+        &run->input->members[run->is_fetch ? count - 1 - at : at];
+
+    return (member->hooks & PLUGIN_BIT(hook)) == 0
+               ? ERR_NONE
+               : chain_pass_run(run, member, hook, why);
+}
+
+static enum err chain_run_steps(struct chain_run *run, struct chain_result *out,
+                                struct why *why)
 {
     const struct chain_input *input = run->input;
-    size_t count = (size_t)input->header->record_count;
+    int32_t count = input->header->record_count;
     bool is_changed = false;
     enum err err = ERR_NONE;
+
+    out->paused = NULL;
+    while (!err && run->step < 2 * input->members_count &&
+           (input->header->attributes & BATCH_CONTROL) == 0) {
+        err = chain_run_step(run, why);
+        if (run->pass.is_paused && !err) {
+            out->paused = run;
+            return ERR_NONE;
+        }
+        if (++run->step == input->members_count && !err &&
+            input->wants_plain_values) {
+            out->plain_values = chain_list_plain_values(run);
+        }
+    }
+    for (int32_t i = 0; i < count; i++) {
+        out->fates[run->verdicts[i].fate]++;
+        is_changed |= run->changes != NULL && run->changes[i] != NULL;
+    }
+    /* The hooks have not seen the records that were cut off. */
+    is_changed |= run->end - run->first < count;
+    return err || !is_changed ? err : chain_rebuild(run, out, why);
+}
+
+/* Leaves out the records that the reader has had, but never all. */
+static void chain_skip_early(struct chain_run *run)
+{
+    const struct chain_input *input = run->input;
+    int64_t first = input->first_offset - input->header->base_offset;
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, input->header, input->payload);
+    while (run->first + 1 < run->end && record_iter_next(&iter, &record) &&
+           record.offset_delta < first) {
+        run->first++;
+    }
+}
+
+static enum err chain_start(const struct chain_input *input, bool is_fetch,
+                            struct arena *arena, struct chain_result *out,
+                            struct why *why)
+{
+    size_t count = (size_t)input->header->record_count;
+    struct chain_run *run;
 
     *out = (struct chain_result){.header = *input->header,
                                  .payload = input->payload};
@@ -166,39 +212,40 @@ static enum err chain_run_all(struct chain_run *run, struct chain_result *out,
     if (count > input->payload.len) {
         return why_set(why, ERR_CORRUPT, "the record count is wrong");
     }
-    run->reasons.arena = run->arena;
-    run->verdicts = arena_array(run->arena, count, sizeof(run->verdicts[0]));
+    run = ARENA_NEW(arena, struct chain_run);
+    *run = (struct chain_run){
+        .input = input,
+        .arena = arena,
+        .is_fetch = is_fetch,
+        .verdicts = arena_array(arena, count, sizeof(run->verdicts[0])),
+        .reasons.arena = arena,
+        .may_cut = input->may_cut && chain_is_in_order(input),
+        .end = input->header->record_count};
+    if (run->may_cut) {
+        chain_skip_early(run);
+    }
     out->verdicts = run->verdicts;
-    if ((input->header->attributes & BATCH_CONTROL) == 0) {
-        err = chain_run_hook(
-            run, run->is_fetch ? PLUGIN_DECODE : PLUGIN_ON_PRODUCE, why);
-        if (!err && input->wants_plain_values) {
-            out->plain_values = chain_list_plain_values(run);
-        }
-        err = err ? err
-                  : chain_run_hook(
-                        run, run->is_fetch ? PLUGIN_ON_FETCH : PLUGIN_ENCODE,
-                        why);
-    }
-    for (size_t i = 0; i < count; i++) {
-        out->fates[run->verdicts[i].fate]++;
-        is_changed |= run->changes != NULL && run->changes[i] != NULL;
-    }
-    return err || !is_changed ? err : chain_rebuild(run, out, why);
+    return chain_run_steps(run, out, why);
 }
 
 enum err chain_produce(const struct chain_input *input, struct arena *arena,
                        struct chain_result *out, struct why *why)
 {
-    struct chain_run run = {.input = input, .arena = arena};
+    return chain_start(input, false, arena, out, why);
+}
 
-    return chain_run_all(&run, out, why);
+enum err chain_resume(struct chain_result *result, struct why *why)
+{
+    return chain_run_steps(result->paused, result, why);
+}
+
+int32_t chain_paused_member(const struct chain_result *result)
+{
+    return result->paused->step % result->paused->input->members_count;
 }
 
 enum err chain_fetch(const struct chain_input *input, struct arena *arena,
                      struct chain_result *out, struct why *why)
 {
-    struct chain_run run = {.input = input, .arena = arena, .is_fetch = true};
-
-    return chain_run_all(&run, out, why);
+    return chain_start(input, true, arena, out, why);
 }

@@ -7,8 +7,9 @@
  * record goes on. Null values skip encode() and decode(), and skip the other
  * hooks unless the plugin says null_values = true. Control batches pass.
  *
- * Each hook has its own time for the batch, and a record that exceeds time or
- * memory fails alone (plugin_loop()). Call it on the thread that owns the
+ * A record that exceeds time or memory fails alone (plugin_loop()). When a hook
+ * has used up its time for the batch, a produce pauses, and a fetch cuts the
+ * batch short (struct chain_input). Call it on the thread that owns the
  * plugins. */
 #ifndef PLUGIN_CHAIN_H
 #define PLUGIN_CHAIN_H
@@ -112,14 +113,24 @@ struct chain_input {
     bool wants_plain_values; /* see struct chain_result */
     bool is_for_copy;        /* the reader needs withheld_clarify() */
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
+    /* With neither of these, records fail if the batch takes far too long. */
+    bool may_pause; /* see chain_resume() */
+    /* The result may lack the records below first_offset, and some at its end;
+     * it has at least one. Without a view only. */
+    bool may_cut;
+    int64_t first_offset;
 };
 
+struct chain_run;
+
 struct chain_result {
+    struct chain_run *paused; /* if not NULL, the rest is not valid yet */
     const struct chain_verdict *verdicts; /* one for each record */
     int32_t fates[CHAIN_FATES];           /* how many records have each */
     /* Null if no record changed. Otherwise a sealed, uncompressed batch with
-     * the input's producer, offsets, epoch and flags. It has ALL records at
-     * their old indexes; those that left the chain are as they were sent. */
+     * the input's producer, offsets, epoch and flags. Unless it was cut, it has
+     * ALL records at their old indexes; those that left the chain are as they
+     * were sent. */
     struct str batch;
     struct batch_header header; /* of `batch`, or else the input's */
     struct str payload;         /* likewise */
@@ -136,6 +147,13 @@ struct chain_result {
 MUST_USE enum err chain_produce(const struct chain_input *input,
                                 struct arena *arena, struct chain_result *out,
                                 struct why *why);
+
+/* Goes on with a produce that has paused, on any thread. Its input, members and
+ * arena must have stayed in place, and each member needs the plugin of this
+ * thread. Errors: as chain_produce(). */
+MUST_USE enum err chain_resume(struct chain_result *result, struct why *why);
+/* The index of the member that has paused. */
+int32_t chain_paused_member(const struct chain_result *result);
 
 /* Every fate is CHAIN_KEEP or CHAIN_MARKED, or CHAIN_DROP for a hidden record.
  * A hook counts as failed for a record if its member is absent, if bytes_max is

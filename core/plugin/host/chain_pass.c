@@ -16,13 +16,17 @@ static bool chain_pass_overflows(const struct chain_pass *pass)
     return !pass->run->is_fetch && pass->bytes > pass->run->input->bytes_max;
 }
 
-/* Whether a view leaves the records behind the current one undecided. */
+/* Whether the records behind the current one stay undecided. */
 static bool chain_pass_is_halted(const struct chain_pass *pass)
 {
-    const struct chain_view *view = pass->run->input->view;
+    const struct chain_run *run = pass->run;
+    const struct chain_view *view = run->input->view;
 
-    return view != NULL && view->halt != CHAIN_HALT_NONE &&
-           pass->at + 1 >= view->end;
+    if (view == NULL) {
+        return pass->at + 1 >= run->end &&
+               run->end < run->input->header->record_count;
+    }
+    return view->halt != CHAIN_HALT_NONE && pass->at + 1 >= view->end;
 }
 
 /* Moves to the next record that the hook must see. */
@@ -41,7 +45,7 @@ static bool chain_pass_next(struct chain_pass *pass)
         if (run->changes != NULL && run->changes[pass->at] != NULL) {
             pass->record = *run->changes[pass->at];
         }
-        if (verdict->fate > CHAIN_MARKED ||
+        if (verdict->fate > CHAIN_MARKED || pass->at < run->first ||
             (view != NULL && view->is_hidden[pass->at]) ||
             (str_is_null(pass->record.value) && !pass->takes_null_values)) {
             continue;
@@ -84,7 +88,8 @@ static int chain_pass_call(lua_State *lua)
     struct chain_pass *pass = lua_touserdata(lua, 1);
     struct chain_answer answer;
 
-    while (chain_pass_next(pass)) {
+    while (pass->member->plugin->loop->used_ns < pass->turn_ns &&
+           chain_pass_next(pass)) {
         plugin_begin_record(pass->member->plugin,
                             plugin_record_size(&pass->record));
         spelling_end_call(&pass->member->plugin->host.spellings);
@@ -126,9 +131,12 @@ static void chain_pass_fail_rest(struct chain_pass *pass, struct str reason,
     }
 }
 
-static void chain_pass_watch(struct chain_pass *pass)
+/* A turn is the time for the whole batch, so a hook within that time keeps one
+ * ctx.batch. A shadow must not delay anybody, so it gets no further turn. */
+static void chain_pass_take_turn(struct chain_pass *pass)
 {
-    const struct chain_input *input = pass->run->input;
+    struct chain_run *run = pass->run;
+    const struct chain_input *input = run->input;
     struct plugin *plugin = pass->member->plugin;
     struct plugin_loop loop = {
         .run = chain_pass_call,
@@ -136,15 +144,28 @@ static void chain_pass_watch(struct chain_pass *pass)
         .arg = pass,
         .context = input->context,
         .header = input->header,
-        .bytes = MAX(input->payload.len, pass->run->rewritten_bytes),
+        .bytes = MAX(input->payload.len, run->rewritten_bytes),
+        .takes_turns =
+            (input->may_pause || run->may_cut) && !pass->member->is_shadow,
         .overruns = &pass->member->tally.overruns};
 
     pass->takes_null_values =
         !chain_pass_is_codec(pass) &&
         plugin_program_manifest(plugin->program)->takes_null_values;
+    pass->turn_ns =
+        loop.takes_turns
+            ? plugin_allowance(plugin, input->header->record_count, loop.bytes)
+                  .base_ns
+            : INT64_MAX;
+    plugin->host.random = pass->random;
     if (!plugin_loop(plugin, &loop)) {
         chain_pass_fail_rest(pass, str_of(loop.why.text), true);
+    } else if (loop.used_ns >= pass->turn_ns && run->may_cut) {
+        run->end = pass->at + 1;
+    } else {
+        pass->is_paused = loop.used_ns >= pass->turn_ns;
     }
+    pass->random = plugin->host.random;
 }
 
 /* Whether a batch may go on although the member is absent. */
@@ -159,29 +180,37 @@ static bool chain_pass_is_optional(const struct chain_pass *pass)
 enum err chain_pass_run(struct chain_run *run, struct chain_member *member,
                         enum plugin_hook hook, struct why *why)
 {
-    struct chain_pass pass = {
-        .run = run, .member = member, .hook = hook, .at = -1};
+    struct chain_pass *pass = &run->pass;
 
-    record_iter_init(&pass.iter, run->input->header, run->input->payload);
+    if (!pass->is_paused) {
+        *pass = (struct chain_pass){.run = run,
+                                    .member = member,
+                                    .hook = hook,
+                                    .at = -1,
+                                    .random = plugin_seed(run->input->header)};
+        record_iter_init(&pass->iter, run->input->header, run->input->payload);
+    }
+    pass->is_paused = false;
     if (member->plugin != NULL) {
         int64_t begin_ns = watchdog_cpu_ns();
 
-        chain_pass_watch(&pass);
+        chain_pass_take_turn(pass);
         member->tally.cpu_ns += watchdog_cpu_ns() - begin_ns;
-    } else if (chain_pass_is_optional(&pass)) {
-        pass.takes_null_values =
+    } else if (chain_pass_is_optional(pass)) {
+        pass->takes_null_values =
             hook == PLUGIN_ON_FETCH; /* it may, if loaded */
-        chain_pass_fail_rest(&pass, member->absence, false);
+        chain_pass_fail_rest(pass, member->absence, false);
     } else {
         return why_set(why, ERR_UNSUPPORTED, "%.*s", STR_ARG(member->absence));
     }
-    run->rewritten_bytes = MAX(run->rewritten_bytes, pass.bytes);
-    if (chain_pass_overflows(&pass)) {
+    run->rewritten_bytes = MAX(run->rewritten_bytes, pass->bytes);
+    if (chain_pass_overflows(pass)) {
         return why_set(why, ERR_TOO_LARGE,
                        "serializers grew the batch to more than %zu bytes",
                        run->input->bytes_max);
     }
-    return !chain_pass_is_halted(&pass) && record_iter_finish(&pass.iter)
+    return !pass->is_paused && !chain_pass_is_halted(pass) &&
+                   record_iter_finish(&pass->iter)
                ? why_set(why, ERR_CORRUPT, "the records cannot be read")
                : ERR_NONE;
 }

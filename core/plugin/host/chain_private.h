@@ -4,18 +4,6 @@
 
 #include "plugin/host/chain.h"
 
-/* One batch on its way through all members. */
-struct chain_run {
-    const struct chain_input *input;
-    struct arena *arena;
-    bool is_fetch;
-    struct chain_verdict *verdicts;
-    /* For each record its new form, or NULL. Allocated at the first change. */
-    struct record **changes;
-    struct message_store reasons;
-    size_t rewritten_bytes; /* the most that one pass rewrote */
-};
-
 /* One hook of one member on its way over the batch. */
 struct chain_pass {
     struct chain_run *run;
@@ -29,6 +17,27 @@ struct chain_pass {
     bool is_too_large;    /* the hook's answer for it was */
     bool is_crowded;      /* it failed because the batch has grown */
     size_t bytes;         /* of the records that this pass rewrote */
+    int64_t turn_ns;      /* the time after which it stops between records */
+    bool is_paused;
+    uint64_t random; /* the state of tm.random */
+};
+
+/* One batch on its way through all members. */
+struct chain_run {
+    const struct chain_input *input;
+    struct arena *arena;
+    bool is_fetch;
+    struct chain_verdict *verdicts;
+    /* For each record its new form, or NULL. Allocated at the first change. */
+    struct record **changes;
+    struct message_store reasons;
+    size_t rewritten_bytes; /* the most that one pass rewrote */
+    bool may_cut;
+    int32_t first; /* the result has the records from this index ... */
+    int32_t end;   /* ... up to this one */
+    /* Each member has a step for the first hook, then each for the second. */
+    int32_t step;
+    struct chain_pass pass;
 };
 
 /* A hook's result. Its texts live on the Lua stack or in tm's scratch arena. */
@@ -38,7 +47,8 @@ struct chain_answer {
     struct record record;
 };
 
-/* Runs one hook of the member. Errors: as chain_produce(). */
+/* Runs one hook of the member as run->pass, or goes on if that is paused.
+ * Errors: as chain_produce(). */
 MUST_USE enum err chain_pass_run(struct chain_run *run,
                                  struct chain_member *member,
                                  enum plugin_hook hook, struct why *why);

@@ -168,7 +168,7 @@ struct plugin_context {
 /* Every correct plugin can handle a record of this size within its limits. */
 enum { PLUGIN_SMALL_INPUT_BYTES = 16 << 10 };
 
-/* A hook that cannot take turns gives a batch up after so many overruns. */
+/* A serializer or a trial gives a batch up after so many overruns. */
 enum { PLUGIN_OVERRUNS_MAX = 50 };
 
 /* How often a plugin ran out of time or memory. */

@@ -76,10 +76,12 @@ bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
     const struct plugin_limits *limits = plugin_limits(plugin);
     int64_t byte_ns = limits->byte_ns + limits->input_byte_ns;
 
-    loop->used_ns_max =
-        2 * (limits->batch_ns + limits->record_ns * loop->header->record_count +
+    if (!loop->takes_turns) {
+        loop->used_ns_max =
+            2 *
+            (limits->batch_ns + limits->record_ns * loop->header->record_count +
              byte_ns * (int64_t)loop->bytes);
-    plugin->host.random = plugin_seed(loop->header);
+    }
     for (int i = 0; i < PLUGIN_OVERRUNS_MAX && !plugin_loop_is_late(loop);
          i++) {
         if (plugin_loop_once(plugin, loop, i > 0)) {

@@ -55,6 +55,7 @@ struct plugin_loop {
     const struct plugin_context *context;
     const struct batch_header *header;
     size_t bytes;                     /* of all records */
+    bool takes_turns;                 /* run() looks at used_ns, and stops */
     struct plugin_overruns *overruns; /* is added to */
     struct why why;                   /* out: of the last overrun */
     int64_t used_ns;     /* out: until the allowance was last renewed */
@@ -70,9 +71,9 @@ uint64_t plugin_seed(const struct batch_header *header);
  * of endless loops does not take the time of the whole batch for each one. */
 bool plugin_loop_once(struct plugin *plugin, struct plugin_loop *loop,
                       bool follows_overrun);
-/* The same to the end of the batch; a record that overruns fails alone. Returns
- * false if it gave the remaining records up: after PLUGIN_OVERRUNS_MAX
- * overruns, or when the other records have used twice the time of the batch. */
+/* The same until run() returns; a record that overruns fails alone. Returns
+ * false if it gave the remaining records up: after PLUGIN_OVERRUNS_MAX overruns
+ * or, without turns, when the others have used twice the time of the batch. */
 bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop);
 
 /* Private: the rare case of plugin_begin_record(). MAY_LJMP. */

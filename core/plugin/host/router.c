@@ -262,6 +262,7 @@ void router_run(struct plugin *plugin, struct router_batch *batch,
                                  sizeof(batch->results[0]));
     batch->end_offset = batch_last_offset(header) + 1;
     record_iter_init(&pass.iter, header, batch->payload);
+    plugin->host.random = plugin_seed(header);
     if (!plugin_loop(plugin, &loop)) {
         while (router_next(&pass)) {
             (void)router_fail(&pass, str_of(loop.why.text), true);

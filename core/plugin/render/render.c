@@ -26,7 +26,10 @@ static enum err render_one(struct render *render, struct str stored,
                                 .header = header,
                                 .context = &render->context,
                                 .partition = render->partition,
-                                .is_for_copy = render->is_for_mirror};
+                                .is_for_copy = render->is_for_mirror,
+                                .may_cut = !render->is_for_mirror &&
+                                           str_is_null(render->replay.mask),
+                                .first_offset = render->first_offset};
     enum err err;
 
     if ((header->attributes & BATCH_CONTROL) != 0 ||
@@ -86,7 +89,7 @@ static enum err render_read(struct log_range range, struct arena *arena,
 }
 
 /* Moves the first batch of `rest` to the output. False: it is cut off, damaged,
- * or does not fit. */
+ * does not fit, or a slow hook has left its end for the next fetch. */
 static bool render_next(struct render *render, struct str *rest,
                         struct writer *out)
 {
@@ -96,7 +99,7 @@ static bool render_next(struct render *render, struct str *rest,
     size_t written = writer_total(out);
     struct batch_header header;
     struct str batch;
-    bool fits = false;
+    bool is_done = false;
     enum err err = batch_header_parse(rest->ptr, rest->len, &header);
 
     err = err ? err
@@ -107,14 +110,14 @@ static bool render_next(struct render *render, struct str *rest,
         render->err = written == 0 ? err : ERR_NONE;
     } else if (written + batch.len <= render->max_bytes ||
                (written == 0 && render->whole_first)) {
-        fits = true;
         writer_raw(out, batch.ptr, batch.len);
-        render->end_offset = batch_last_offset(&header) + 1;
+        render->end_offset = render_batch_end_offset(batch);
+        is_done = render->end_offset > batch_last_offset(&header);
         *rest =
             str_sub(rest->ptr + header.bytes, rest->len - (size_t)header.bytes);
     }
     arena_reset(&arena);
-    return fits;
+    return is_done;
 }
 
 bool render_has_memory(struct budget *budget)

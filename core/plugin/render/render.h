@@ -2,8 +2,9 @@
  * decode() of the codec of each batch's leader epoch, then on_fetch(). Markers
  * pass unchanged.
  *
- * It renders whole batches from the start of a range, and stops early at a
- * limit of bytes, memory or time. The consumer's next fetch continues there. */
+ * It renders from the start of a range, and stops early at a limit of bytes,
+ * memory or time; for a slow hook, even inside a batch. The consumer's next
+ * fetch continues there. */
 #ifndef ROUTE_RENDER_H
 #define ROUTE_RENDER_H
 
@@ -23,6 +24,7 @@ struct render {
     struct plugin_context context;
     int32_t partition;
     const struct log_range *range; /* pinned, not empty */
+    int64_t first_offset;          /* that the reader wants */
     /* Borrowed and sorted: transactions whose records the reader will skip.
      * Plugins do not see these, and the reader gets placeholders. */
     struct aborted_list aborted;

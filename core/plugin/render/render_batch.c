@@ -1,6 +1,8 @@
 /* render_batch.c - one stored batch as a consumer gets it. */
 #include "plugin/render/render_batch.h"
 
+#include "base/must.h"
+
 enum {
     RENDER_UNPACKED_BYTES_MAX = 256 << 20, /* Produce accepts no more */
     RENDER_GROWN_BYTES_MAX = 64 << 20,
@@ -77,6 +79,14 @@ enum err render_batch(struct str stored, struct chain_input *input,
         return err;
     }
     return render_batch_pack(result.batch, codec, arena, out);
+}
+
+int64_t render_batch_end_offset(struct str batch)
+{
+    struct batch_header header;
+
+    must(batch_header_parse(batch.ptr, batch.len, &header) == ERR_NONE);
+    return batch_last_offset(&header) + 1;
 }
 
 enum err render_batch_placeholder(const struct batch_header *header,

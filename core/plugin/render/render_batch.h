@@ -20,6 +20,8 @@ MUST_USE enum err render_batch_pack(struct str plain, int codec,
  * batch_payload() and chain_fetch(). */
 MUST_USE enum err render_batch(struct str stored, struct chain_input *input,
                                struct arena *arena, struct str *out);
+/* The offset behind a rendered batch, which a slow hook may have cut. */
+int64_t render_batch_end_offset(struct str batch);
 /* Stands for an aborted batch: the same producer and offsets, with one record
  * that has no key and no value. The stored bytes would bypass a mask, and some
  * clients stall at batches without records. out: in the arena. */

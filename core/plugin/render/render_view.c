@@ -189,15 +189,27 @@ static enum err view_show_all(const struct view_run *run, struct str stored,
                               struct arena *arena, struct render_filtered *out)
 {
     struct chain_input input = run->filter.source;
-    int64_t end = batch_last_offset(header) + 1;
+    struct str batch;
+    int64_t end;
+    enum err err;
 
     input.header = header;
+    input.may_cut = true;
+    input.first_offset = run->render->first_offset;
+    err = render_batch(stored, &input, arena, &batch);
+    if (err) {
+        return err;
+    }
+    end = render_batch_end_offset(batch);
     *out = (struct render_filtered){
+        .batch = batch,
+        .halt = end > batch_last_offset(header) ? CHAIN_HALT_NONE
+                                                : CHAIN_HALT_OVERRUN,
         .end_offset = end,
         .shown_end = end,
         .shown_count = (int32_t)MIN((int64_t)header->record_count,
-                                    end - run->render->first_offset)};
-    return render_batch(stored, &input, arena, &out->batch);
+                                    end - input.first_offset)};
+    return ERR_NONE;
 }
 
 static enum err view_filter(struct view_run *run, struct str stored,

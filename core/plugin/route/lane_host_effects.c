@@ -149,8 +149,8 @@ static void lane_host_cut_run(struct work *work)
 {
     struct job *job = container_of(work, struct job, work);
 
-    if (!job->is_released) {
-        sift_repeat(job);
+    if (!sift_repeat(job)) {
+        work_ask_for_turn();
     }
 }
 

@@ -29,8 +29,15 @@ bool sift_is_needed(const struct job *job)
            job->asker->needs_check;
 }
 
-static void sift_init(struct sift *sift, struct job *job)
+bool sift_is_given_up(const struct job *job)
 {
+    return job->is_late && job->request.producer_id < 0;
+}
+
+static struct sift *sift_open(struct job *job)
+{
+    struct sift *sift = mem_alloc(sizeof(*sift));
+
     *sift = (struct sift){
         .job = job,
         .asker = job->asker,
@@ -41,6 +48,18 @@ static void sift_init(struct sift *sift, struct job *job)
                  .dead_letters = {.partition = job->asker->partition}}};
     /* One bad record must not bring in a codec that consumers lack. */
     sift->records.avoids_lz4 = sift_has_serializers(job);
+    return sift;
+}
+
+static void sift_close(struct job *job)
+{
+    if (job->sift != NULL) {
+        sift_end_serializers(job->sift);
+        arena_reset(&job->sift->shadow.arena);
+        arena_reset(&job->sift->arena);
+        mem_free(job->sift);
+        job->sift = NULL;
+    }
 }
 
 void sift_divert(struct sift *sift, int32_t index, const struct runner *runner,
@@ -199,14 +218,13 @@ static void sift_prepare_partitioners(struct sift *sift)
 }
 
 /* One turn of the partitioner, and then of its shadow. Returns false if one of
- * them needs another. The retry of an idempotent producer waits for the first
- * try, but any other retry is a new batch: so a late batch of those ends. */
+ * them needs another. */
 static bool sift_take_turn(struct sift *sift)
 {
     struct job *job = sift->job;
 
     sift->ask.thread = env_compute_thread();
-    sift->ask.is_late = job->is_late && job->request.producer_id < 0;
+    sift->ask.is_late = sift_is_given_up(job);
     if (sift->verdict == PARTITIONER_GOES_ON) {
         sift->verdict =
             partitioner_decide(job->plugins->partitioner, &sift->ask);
@@ -422,25 +440,24 @@ struct str sift_get_report(const struct job *job, bool is_split)
     return job->refusal.report;
 }
 
-/* The steps before the partitioners. */
-static enum err sift_begin(struct sift *sift)
+static void sift_start_in_lane(struct sift *sift)
 {
-    enum err err;
-
     sift->plan.homes =
         arena_array(&sift->arena, (size_t)sift->plan.count, sizeof(int32_t));
     for (int32_t i = 0; i < sift->plan.count; i++) {
         sift->plan.homes[i] = sift->asker->partition;
     }
-    err = sift_run_serializers(sift, SIFT_HOOKS);
-    err = err ? err : sift_check(sift);
-    if (!err && sift_has_partitioners(sift->job)) {
-        sift_prepare_partitioners(sift);
-    }
-    return err;
 }
 
-/* The steps after them. */
+/* One turn of the serializers. After their last turn, checks the records. */
+static enum err sift_serialize(struct sift *sift, int32_t flags)
+{
+    enum err err = sift_run_serializers(sift, flags);
+
+    return err || sift->chain != NULL ? err : sift_check(sift);
+}
+
+/* The steps after the plugins. */
 static void sift_finish(struct sift *sift, enum err err)
 {
     struct job *job = sift->job;
@@ -459,27 +476,39 @@ static void sift_finish(struct sift *sift, enum err err)
     }
 }
 
-bool sift_decide(struct job *job)
+/* Returns false if a plugin needs another turn. */
+static bool sift_advance(struct sift *sift)
 {
     enum err err = ERR_NONE;
 
-    if (!job->is_released) {
-        if (job->sift == NULL) {
-            job->sift = mem_alloc(sizeof(*job->sift));
-            sift_init(job->sift, job);
-            err = sift_begin(job->sift);
-        }
-        if (job->sift->ask.header != NULL && !sift_take_turn(job->sift)) {
+    if (sift->ask.header == NULL) {
+        err = sift_serialize(sift, SIFT_HOOKS);
+        if (sift->chain != NULL) {
             return false;
         }
-        sift_finish(job->sift, err);
+        if (!err && sift_has_partitioners(sift->job)) {
+            sift_prepare_partitioners(sift);
+        }
     }
-    if (job->sift != NULL) {
-        arena_reset(&job->sift->shadow.arena);
-        arena_reset(&job->sift->arena);
-        mem_free(job->sift);
-        job->sift = NULL;
+    if (sift->ask.header != NULL && !sift_take_turn(sift)) {
+        return false;
     }
+    sift_finish(sift, err);
+    return true;
+}
+
+bool sift_decide(struct job *job)
+{
+    if (!job->is_released) {
+        if (job->sift == NULL) {
+            job->sift = sift_open(job);
+            sift_start_in_lane(job->sift);
+        }
+        if (!sift_advance(job->sift)) {
+            return false;
+        }
+    }
+    sift_close(job);
     return true;
 }
 
@@ -495,42 +524,62 @@ static bool sift_recall(struct sift *sift)
             sift->memo.checksum == memo_checksum(&sift->asker->source));
 }
 
-/* Always encodes with today's codec: parts are stored under today's epoch. */
-static enum err sift_change_again(struct sift *sift)
+/* Takes the plan from the receipt. False: the job has failed. */
+static bool sift_start_from_receipt(struct sift *sift)
 {
-    enum err err;
+    struct job *job = sift->job;
 
-    cut_select(&sift->records, sift->plan.homes, &sift->arena);
-    if (sift->records.payload_header.record_count == 0) {
-        return ERR_NONE;
-    }
-    err = sift_run_serializers(
-        sift, sift->memo.is_changed ? SIFT_HOOKS : ATTACHMENT_HAS_CODEC);
-    return err ? err : sift_check(sift);
-}
-
-void sift_repeat(struct job *job)
-{
-    struct sift sift;
-
-    sift_init(&sift, job);
-    sift.is_retry = true;
-    sift.plan.homes =
-        cut_ungroup(job->parts, job->parts_count, sift.plan.count, &sift.arena);
-    if (!sift_recall(&sift)) {
+    sift->is_retry = true;
+    sift->plan.homes = cut_ungroup(job->parts, job->parts_count,
+                                   sift->plan.count, &sift->arena);
+    if (!sift_recall(sift)) {
         job->decision.verdict = LANE_FAILED;
         job->decision.err =
             why_set(&job->refusal.why, ERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
                     "this sequence number was already used for other records");
-    } else if (sift_change_again(&sift) || sift_cut(&sift)) {
+        return false;
+    }
+    cut_select(&sift->records, sift->plan.homes, &sift->arena);
+    return true;
+}
+
+/* Always encodes with today's codec: parts are stored under today's epoch.
+ * Returns false if a serializer needs another turn. */
+static bool sift_change_again(struct sift *sift)
+{
+    int32_t flags = sift->memo.is_changed ? SIFT_HOOKS : ATTACHMENT_HAS_CODEC;
+    struct job *job = sift->job;
+    enum err err = sift->records.payload_header.record_count == 0
+                       ? ERR_NONE
+                       : sift_serialize(sift, flags);
+
+    if (sift->chain != NULL) {
+        return false;
+    }
+    if (err || sift_cut(sift)) {
         /* Timeouts may pass; if they do not, the breaker ends the retries. With
          * record errors or MESSAGE_TOO_LARGE, clients would send the other
          * records again as new ones. */
-        job->decision.verdict = sift.timed_out ? LANE_REJECTED : LANE_FAILED;
+        job->decision.verdict = sift->timed_out ? LANE_REJECTED : LANE_FAILED;
         job->refusal.errors_count = 0;
         job->decision.err = why_wrap(&job->refusal.why, ERR_POLICY_VIOLATION,
                                      "this retry cannot be completed, and some "
                                      "of its records may be stored");
     }
-    arena_reset(&sift.arena);
+    return true;
+}
+
+bool sift_repeat(struct job *job)
+{
+    bool goes_on = !job->is_released;
+
+    if (goes_on && job->sift == NULL) {
+        job->sift = sift_open(job);
+        goes_on = sift_start_from_receipt(job->sift);
+    }
+    if (goes_on && !sift_change_again(job->sift)) {
+        return false;
+    }
+    sift_close(job);
+    return true;
 }

@@ -15,11 +15,12 @@
 /* Whether sift_decide() could do anything but leave the batch as it is. */
 bool sift_is_needed(const struct job *job);
 /* Asks the plugins about a new batch, and cuts it if records leave the lane.
- * Returns false if a partitioner needs another turn: then it must be called
+ * Returns false if a plugin needs another turn: then it must be called
  * again, even if the job is released. */
 bool sift_decide(struct job *job);
-/* Cuts a retried batch into the parts of its receipt (job_take_receipt()). */
-void sift_repeat(struct job *job);
+/* Cuts a retried batch into the parts of its receipt (job_take_receipt()).
+ * It takes turns in the same way. */
+bool sift_repeat(struct job *job);
 /* The refusal.report for the answer to an accepted batch. On the lane's loop.
  */
 struct str sift_get_report(const struct job *job, bool is_split);
@@ -36,6 +37,7 @@ struct sift {
     struct memo memo;
     bool is_retry;              /* the plan is fixed */
     bool timed_out;             /* a serializer did */
+    struct sift_chain *chain;   /* NULL unless serializers need another turn */
     struct partitioner_ask ask; /* its header is NULL if nobody is asked */
     enum partitioner_verdict verdict;
     struct shadow shadow;
@@ -43,9 +45,14 @@ struct sift {
 
 /* Whether the topic has a partitioner, a shadow, or both. */
 bool sift_has_partitioners(const struct job *job);
-/* Runs the hooks that `flags` name: ATTACHMENT_HAS_ON_PRODUCE and
+/* Whether the client's time is over, and its retry would be a new batch. The
+ * retry of an idempotent producer waits for the first try instead. */
+bool sift_is_given_up(const struct job *job);
+/* One turn of the hooks that `flags` name: ATTACHMENT_HAS_ON_PRODUCE and
  * ATTACHMENT_HAS_CODEC. Errors: for the client; see job->refusal. */
 MUST_USE enum err sift_run_serializers(struct sift *sift, int32_t flags);
+/* Counts what they have done, and gives them no further turn. */
+void sift_end_serializers(struct sift *sift);
 /* Lists the record in the refusal. Returns the error that it calls for. */
 enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
                      const struct chain_verdict *verdict);

@@ -13,6 +13,7 @@ struct sift_chain {
     struct runner_call calls[LINEUP_SERIALIZERS_MAX];
     struct chain_member members[LINEUP_SERIALIZERS_MAX];
     int32_t count;
+    struct chain_input input;
     struct chain_result result;
 };
 
@@ -22,6 +23,16 @@ static bool sift_is_by_pipeline(const struct sift *sift)
 {
     return attachment_matches(STR_LIT("User:" PIPELINE_ID_PREFIX "*"),
                               sift->asker->context.principal);
+}
+
+static void sift_note_absence(struct sift *sift, struct sift_chain *chain,
+                              int32_t at, const struct why *why)
+{
+    if (chain->members[at].plugin == NULL) {
+        chain->members[at].absence = arena_printf(
+            &sift->arena, "serializer %s is not running: %s",
+            runner_attachment(chain->runners[at])->plugin.ptr, why->text);
+    }
 }
 
 /* Adds the serializer to the chain if it has a hook that `flags` name. */
@@ -53,11 +64,7 @@ static void sift_enter(struct sift *sift, struct sift_chain *chain,
     if ((flags & ATTACHMENT_HAS_CODEC) != 0) {
         member->hooks |= PLUGIN_BIT(PLUGIN_ENCODE);
     }
-    if (member->plugin == NULL) {
-        member->absence =
-            arena_printf(&sift->arena, "serializer %s is not running: %s",
-                         attachment->plugin.ptr, why.text);
-    }
+    sift_note_absence(sift, chain, chain->count - 1, &why);
 }
 
 static void sift_count(struct runner *runner, const struct chain_tally *tally)
@@ -159,39 +166,94 @@ static enum err sift_take_verdicts(struct sift *sift,
     return first;
 }
 
-enum err sift_run_serializers(struct sift *sift, int32_t flags)
+static enum err sift_take_first_turn(struct sift *sift,
+                                     struct sift_chain *chain)
 {
     const struct route_append *asker = sift->asker;
+
+    chain->input = (struct chain_input){
+        .members = chain->members,
+        .members_count = chain->count,
+        .header = &sift->records.payload_header,
+        .payload = sift->records.payload,
+        .context = &asker->context,
+        .partition = asker->partition,
+        .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
+        .bytes_max = asker->rules.payload_bytes_max,
+        .wants_plain_values = sift_has_partitioners(sift->job),
+        .may_pause = true};
+    return chain_produce(&chain->input, &sift->arena, &chain->result,
+                         &sift->job->refusal.why);
+}
+
+/* Errors: those of chain_resume(); ERR_NOT_LEADER_OR_FOLLOWER (too late). */
+static enum err sift_take_next_turn(struct sift *sift, struct sift_chain *chain)
+{
+    struct job *job = sift->job;
+
+    if (sift_is_given_up(job)) {
+        struct runner *slow =
+            chain->runners[chain_paused_member(&chain->result)];
+
+        runner_note_mishap(slow, RUNNER_LATE, sift->plan.count, job->now_ms);
+        return why_set(&job->refusal.why, ERR_NOT_LEADER_OR_FOLLOWER,
+                       "serializer %s was too slow for the request's timeout, "
+                       "so no record was stored",
+                       runner_attachment(slow)->plugin.ptr);
+    }
+    for (int32_t i = 0; i < chain->count; i++) {
+        struct why why;
+
+        if (chain->members[i].plugin != NULL) {
+            chain->calls[i].thread = env_compute_thread();
+            chain->members[i].plugin =
+                runner_resume(chain->runners[i], &chain->calls[i], &why);
+            sift_note_absence(sift, chain, i, &why);
+        }
+    }
+    return chain_resume(&chain->result, &job->refusal.why);
+}
+
+void sift_end_serializers(struct sift *sift)
+{
+    for (int32_t i = 0; sift->chain != NULL && i < sift->chain->count; i++) {
+        sift_leave(sift, sift->chain, i);
+    }
+    sift->chain = NULL;
+}
+
+enum err sift_run_serializers(struct sift *sift, int32_t flags)
+{
     const struct plugin_set *plugins = sift->job->plugins;
-    struct sift_chain chain = {0};
+    struct sift_chain *chain = sift->chain;
     enum err err;
 
-    for (int32_t i = 0; plugins != NULL && i < lineup_count(plugins->lineup);
-         i++) {
-        sift_enter(sift, &chain, plugins->items[i], flags);
+    if (chain != NULL) {
+        err = sift_take_next_turn(sift, chain);
+    } else if (plugins == NULL || lineup_count(plugins->lineup) == 0) {
+        return ERR_NONE;
+    } else {
+        chain = ARENA_NEW(&sift->arena, struct sift_chain);
+        for (int32_t i = 0; i < plugins->lineup->count; i++) {
+            sift_enter(sift, chain, plugins->items[i], flags);
+        }
+        if (chain->count == 0) {
+            return ERR_NONE;
+        }
+        sift->chain = chain;
+        err = sift_take_first_turn(sift, chain);
     }
-    if (chain.count == 0) {
+    if (!err && chain->result.paused != NULL) {
         return ERR_NONE;
     }
-    err = chain_produce(
-        &(struct chain_input){
-            .members = chain.members,
-            .members_count = chain.count,
-            .header = &sift->records.payload_header,
-            .payload = sift->records.payload,
-            .context = &asker->context,
-            .partition = asker->partition,
-            .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
-            .bytes_max = asker->rules.payload_bytes_max,
-            .wants_plain_values = sift_has_partitioners(sift->job)},
-        &sift->arena, &chain.result, &sift->job->refusal.why);
-    for (int32_t i = 0; i < chain.count; i++) {
-        sift_leave(sift, &chain, i);
+    sift_end_serializers(sift);
+    if (err == ERR_NOT_LEADER_OR_FOLLOWER) {
+        return err;
     }
     if (err) {
         return err == ERR_TOO_LARGE ? ERR_MESSAGE_TOO_LARGE
                                     : ERR_POLICY_VIOLATION;
     }
-    sift->plain_values = chain.result.plain_values;
-    return sift_take_verdicts(sift, &chain);
+    sift->plain_values = chain->result.plain_values;
+    return sift_take_verdicts(sift, chain);
 }

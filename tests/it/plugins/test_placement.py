@@ -43,10 +43,6 @@ end""",
   for _ = 1, 150 do tm.hash.crc32(text:upper()) end
   return 1
 end""",
-    "checks": SPIN + """return { api = 1, on_produce = function(record)
-  while record.value == "loop" do end
-  spin(5000)
-end }""",
 }
 
 
@@ -228,21 +224,3 @@ def test_one_setting_multiplies_the_time_limits(tmp_path, factor, home):
         with served.connect() as raw:
             calls.append(raw, "t", batch([b"v"]))
             assert stored(raw, "t", home) == [b"v"]
-
-
-def test_a_serializer_takes_a_batch_of_over_two_seconds(served, topic):
-    served.declare(topic, '"checks"')
-    with served.connect() as raw:
-        raw.socket.settimeout(120)
-        answer = raw.call("Produce", 9, **calls.to_produce(
-            topic, batch([b"v" * 100] * 150_000, gzipped=True),
-            timeout_ms=120_000))
-    assert answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
-    assert stats(served, topic)["failed"] == 0
-
-
-def test_looping_records_take_no_others_from_a_serializer(served, topic):
-    served.declare(topic, '{ "checks", on_error = "drop" }')
-    with served.connect() as raw:
-        calls.append(raw, topic, batch([b"loop", b"good"] * 10))
-        assert stored(raw, topic) == [b"good"] * 10
