@@ -257,6 +257,12 @@ int64_t replica_producer_wait_ms(const struct replica *replica)
     return atomic_load(&replica->producer_wait_ms);
 }
 
+uint32_t replica_producers_charged(const struct replica *replica)
+{
+    return atomic_load_explicit(&replica->producers_charged,
+                                memory_order_relaxed);
+}
+
 const struct producer_state *replica_producers(const struct replica *replica)
 {
     return &replica->producers;

@@ -119,6 +119,7 @@ struct replica {
     _Atomic bool is_sealed;
     _Atomic bool is_full; /* the guest */
     _Atomic int64_t producer_wait_ms;
+    _Atomic uint32_t producers_charged; /* a copy of charged_count */
     void (*closed)(void *arg);
     void *closed_arg;
     struct env_fence fence;

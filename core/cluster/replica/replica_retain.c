@@ -79,6 +79,9 @@ void replica_continue_retention(struct replica *replica, int64_t pause_ms)
 /* An idle log must free its memory too, because other topics may need it. */
 static void replica_want_shed(struct replica *replica)
 {
+    atomic_store_explicit(&replica->producers_charged,
+                          replica->producers.charged_count,
+                          memory_order_relaxed);
     if (!replica->is_shed_set && producer_state_is_large(&replica->producers) &&
         atomic_load(&replica->open)) {
         replica->is_shed_set = true;

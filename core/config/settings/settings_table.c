@@ -233,7 +233,8 @@ const struct setting settings_scalars[] = {
             "25%", MIB, INT64_MAX, NULL, "2GiB",
             "Memory for the idempotent producers of topics with plugins, which "
             "are remembered for at least 15 minutes. From three quarters on, "
-            "new producers of these topics wait."),
+            "new producers of these topics wait. Partitions with few producers "
+            "wait only when it is exceeded by half."),
     SETTING("limits.groups", INT, limits.groups, "50000", 1, MILLION, NULL,
             "1000", "Largest number of consumer groups and share groups."),
     SETTING("limits.transactional_ids", INT, limits.transactional_ids,

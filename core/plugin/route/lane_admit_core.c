@@ -6,6 +6,7 @@
 enum {
     /* With its last five batches and its place in the map. */
     LANE_CLIENT_BYTES = 1280,
+    LANE_CLIENT_ENTRIES = 10, /* of a log take as much */
     /* A stream, and its share of the array's free places. */
     LANE_PAIR_BYTES = sizeof(struct lane_stream) * 4 / 3,
 };
@@ -22,17 +23,22 @@ static int64_t lane_admit_entries(const struct lane *lane)
     return (int64_t)map_count(&lane->clients) + lane->pairs;
 }
 
+/* What an idle lane keeps must be little, because there can be thousands. */
 bool lane_is_large(const struct lane *lane)
 {
-    return lane_admit_entries(lane) > PRODUCER_ENTRIES_FEW;
+    return (int64_t)map_count(&lane->clients) * LANE_CLIENT_ENTRIES +
+               lane->pairs >
+           PRODUCER_ENTRIES_FEW;
 }
 
-/* A small lane is exempt, so that one large topic does not stop all others. */
+/* A small lane waits last, so that one large topic does not stop all others. */
 static bool lane_admit_feels(const struct lane *lane,
                              enum producer_pressure pressure)
 {
-    return lane_admit_entries(lane) >= lane->options.entries_free &&
-           producer_memory_pressure(lane->options.memory) >= pressure;
+    bool is_small = lane_admit_entries(lane) < lane->options.entries_free;
+
+    return producer_memory_pressure(lane->options.memory) >=
+           (is_small ? PRODUCER_PRESSURE_ALL : pressure);
 }
 
 /* The longest silent client that may be forgotten; NULL: there is none. */

@@ -102,7 +102,7 @@ struct lane_options {
     int64_t expiration_ms;  /* producer.id.expiration.ms; longer than clients
                                retry */
     uint32_t clients_max;   /* beyond it, only recent clients are kept */
-    uint32_t entries_free;  /* clients and pairs that it may always have */
+    uint32_t entries_free;  /* with fewer clients and pairs, it is small */
     uint64_t bytes_max;     /* of requests; see lane_is_full() */
     uint32_t note_bytes;    /* of one entry of a note, about */
     uint64_t journal_bytes; /* after so many a note is written */

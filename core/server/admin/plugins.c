@@ -31,20 +31,31 @@ static void plugins_add(struct plugins_uses *uses, struct plugins_use use)
     uses->count++;
 }
 
+static void plugins_add_partitioners(struct plugins_uses *uses,
+                                     const struct topic *topic)
+{
+    plugins_add(
+        uses, (struct plugins_use){topic->name, topic->partitioner, -1, NULL});
+    plugins_add(uses,
+                (struct plugins_use){topic->name, topic->shadow, -1, NULL});
+}
+
 static void plugins_collect(const struct topics *topics,
                             struct plugins_uses *uses)
 {
     const struct lineup *lineup;
+    const struct topic *kept;
     const struct attachment *a;
     struct topic *topic;
     size_t at = 0;
 
     uses->count = 0;
     while (topics_next(topics, &at, &topic)) {
-        plugins_add(uses, (struct plugins_use){topic->name, topic->partitioner,
-                                               -1, NULL});
-        plugins_add(uses,
-                    (struct plugins_use){topic->name, topic->shadow, -1, NULL});
+        plugins_add_partitioners(uses, topic);
+    }
+    at = 0;
+    while ((kept = topics_next_kept(topics, &at)) != NULL) {
+        plugins_add_partitioners(uses, kept);
     }
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {

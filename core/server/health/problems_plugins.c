@@ -81,12 +81,13 @@ static void problems_check_mishap(struct problems *problems,
     }
     problem.text = arena_printf(
         problems->arena,
-        "topic \"%s\": the partitioner %s %s for %lld record%s on broker %d, "
+        "topic \"%s\": the %s %s %s for %lld record%s on broker %d, "
         "most recently in the last hour; %s",
-        runner_subject(runner).ptr, runner_attachment(runner)->plugin.ptr,
-        problems_mishaps[mishap].verb, (long long)found.records,
-        found.records == 1 ? "" : "s", controller_node_id(controller),
-        problems_mishaps[mishap].effect);
+        runner_subject(runner).ptr,
+        attachment_stage_name(runner_attachment(runner)->stage),
+        runner_attachment(runner)->plugin.ptr, problems_mishaps[mishap].verb,
+        (long long)found.records, found.records == 1 ? "" : "s",
+        controller_node_id(controller), problems_mishaps[mishap].effect);
     problems_add(problems, &problem);
 }
 
@@ -107,6 +108,35 @@ static void problems_check_reader(struct problems *problems,
         "consume it, because " RUNNER_READER_CAUSE,
         runner_subject(runner).ptr, reader.client_id);
     problem.remedy = STR_LIT(RUNNER_READER_REMEDY);
+    problems_add(problems, &problem);
+}
+
+/* A client can create such a topic, whose name has kept the partitioner. */
+static void problems_check_compaction(struct problems *problems,
+                                      const struct runner *runner)
+{
+    const struct attachment *a = runner_attachment(runner);
+    const struct topic *topic =
+        topics_find(&controller_state(problems->options->controller)->topics,
+                    runner_subject(runner));
+    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "compacted"};
+
+    if (a->stage != ATTACHMENT_PARTITIONER || a->mode != ATTACHMENT_LIVE ||
+        topic == NULL ||
+        (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0 ||
+        plugin_program_manifest(runner_program(runner))->steadiness ==
+            PLUGIN_BY_KEY) {
+        return;
+    }
+    problem.text = arena_printf(
+        problems->arena,
+        "topic \"%s\" is compacted, but its partitioner %s does not declare "
+        "deterministic = \"key\", so old and deleted values of a key can stay "
+        "in other partitions",
+        topic->name.ptr, a->plugin.ptr);
+    problem.remedy =
+        STR_LIT("in config.lua, give the topic partitioner = false or the "
+                "cleanup.policy delete, and run `tidemark apply`");
     problems_add(problems, &problem);
 }
 
@@ -131,6 +161,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     problems_check_reader(problems, runner);
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
         problems_check_withheld(problems, runner);
+        problems_check_compaction(problems, runner);
         problems_check_mishap(problems, runner, RUNNER_MISPLACED);
         problems_check_mishap(problems, runner, RUNNER_LATE);
         return;

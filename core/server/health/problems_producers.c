@@ -25,9 +25,37 @@ static bool problems_has_waiting(const struct problems_options *options,
     return false;
 }
 
+/* The topic whose logs here remember most; NULL: none remembers anything. */
+static const struct topic *
+problems_find_largest(const struct problems_options *options)
+{
+    const struct topics *topics =
+        &controller_state(options->controller)->topics;
+    const struct topic *largest = NULL;
+    uint64_t most = 0;
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        uint64_t entries = 0;
+
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            const struct replica *replica =
+                replicas_find(options->replicas, topic->id, i);
+
+            entries += replica == NULL ? 0 : replica_producers_charged(replica);
+        }
+        if (entries > most) {
+            most = entries;
+            largest = topic;
+        }
+    }
+    return largest;
+}
+
 static void problems_add_waiting(struct problems *problems,
                                  struct producer_memory *memory,
-                                 const struct topic *topic)
+                                 const struct topic *topic,
+                                 const struct topic *largest)
 {
     struct arena *arena = problems->arena;
 
@@ -39,19 +67,22 @@ static void problems_add_waiting(struct problems *problems,
                 arena,
                 "new producers of %s wait: broker %d needs %s of its "
                 "limits.producer_memory (%s) to recognise the retries of the "
-                "producers of the last %d minutes",
+                "producers of the last %d minutes, mainly those of %s",
                 topic->name.ptr,
                 controller_node_id(problems->options->controller),
                 units_size_about(arena, (int64_t)producer_memory_used(memory)),
                 units_size_about(arena, (int64_t)memory->budget.limit_bytes),
-                PRODUCER_RECENT_MS / 60000),
+                PRODUCER_RECENT_MS / 60000, largest->name.ptr),
             .remedy = arena_printf(
                 arena,
-                "raise limits.producer_memory and restart the broker, or %s",
-                topic_has_partitioner(topic)
-                    ? "let each producer send to one partition, with the "
-                      "partitioner's setting `narrow`"
-                    : "make applications reuse their producers")});
+                "raise limits.producer_memory and restart the broker, or "
+                "make the applications of %s %s",
+                largest->name.ptr,
+                topic_has_partitioner(largest) &&
+                        str_is_null(largest->partitioner->narrow)
+                    ? "send to one partition, with the partitioner's setting "
+                      "`narrow`"
+                    : "reuse their producers")});
 }
 
 void problems_find_waiting_producers(struct problems *problems)
@@ -63,14 +94,17 @@ void problems_find_waiting_producers(struct problems *problems)
         options->replica_manager == NULL
             ? NULL
             : replica_manager_producer_memory(options->replica_manager);
+    const struct topic *largest;
     struct topic *topic;
 
     if (producer_memory_pressure(memory) < PRODUCER_PRESSURE_CLIENTS) {
         return;
     }
+    largest = problems_find_largest(options);
     for (size_t at = 0; topics_next(topics, &at, &topic);) {
         if (topic_has_lanes(topic) && problems_has_waiting(options, topic)) {
-            problems_add_waiting(problems, memory, topic);
+            problems_add_waiting(problems, memory, topic,
+                                 largest == NULL ? topic : largest);
         }
     }
 }

@@ -29,6 +29,7 @@ enum producer_pressure {
     PRODUCER_PRESSURE_SHED,    /* from 50%: only recent producers are kept */
     PRODUCER_PRESSURE_CLIENTS, /* from 75%: lanes take no new clients */
     PRODUCER_PRESSURE_PAIRS,   /* from 100%: nor send to further homes */
+    PRODUCER_PRESSURE_ALL,     /* from 150%: small lanes act in that way too */
     /* From 200%, which only the lanes of other brokers, a mirror or a follower
      * that catches up can cause: large logs forget recent producers. */
     PRODUCER_PRESSURE_OVERFLOW,
@@ -47,9 +48,12 @@ producer_memory_pressure(struct producer_memory *memory)
     uint64_t used = memory == NULL ? 0 : producer_memory_used(memory);
     uint64_t limit = memory == NULL ? UINT64_MAX : memory->budget.limit_bytes;
 
+    if (used / 2 >= limit) {
+        return PRODUCER_PRESSURE_OVERFLOW;
+    }
     if (used >= limit) {
-        return used / 2 >= limit ? PRODUCER_PRESSURE_OVERFLOW
-                                 : PRODUCER_PRESSURE_PAIRS;
+        return used - limit >= limit / 2 ? PRODUCER_PRESSURE_ALL
+                                         : PRODUCER_PRESSURE_PAIRS;
     }
     if (used >= limit - limit / 4) {
         return PRODUCER_PRESSURE_CLIENTS;

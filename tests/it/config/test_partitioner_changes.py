@@ -55,6 +55,9 @@ def test_a_partitioner_outlives_a_deletion_by_a_client(site):
     site.broker.kill()
     site.broker.restart()
     assert attached(site) == before
+    assert {(row["topic"], row["state"]) for row in site.rows(
+        "plugin", "list")} == {("t", "no such topic")}
+    assert site.run("plugin", "stats")
     ledger = reader_check.Ledger("t", lambda key, value: 2)
     with site.connect() as raw:
         create(raw, "t", 3)  # fewer than before
@@ -69,6 +72,17 @@ def test_a_partitioner_outlives_a_deletion_by_a_client(site):
     site.broker.kill()
     site.broker.restart()  # it compares its digest with the tables
     assert place(site) == 2
+
+
+def test_doctor_reports_a_kept_partitioner_that_breaks_compaction(site):
+    config = "topics = { t = { partitions = 4, partitioner = %s } }"
+    site.apply(config % "{ 'by-field', field = 'c' }")
+    remove(site)
+    site.run("topic", "create", "t", "--config", "cleanup.policy=compact")
+    site.send("t", {"key": "k", "value": "{}"})
+    assert 'topic "t" is compacted, but its' in site.run("doctor", code=1)
+    site.apply(config % "false")
+    site.run("doctor")
 
 
 def test_a_shadow_alone_outlives_it_too(site):

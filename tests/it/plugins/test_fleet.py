@@ -105,6 +105,24 @@ def test_new_producers_wait_when_their_memory_is_used_up(tmp_path):
                             "producer_memory_bytes") == 0)
 
 
+def test_many_small_lanes_do_not_push_recent_producers_out(tmp_path):
+    settings = {"limits.producer_memory": "1MiB", "limits.producers": 100}
+    with (serving(tmp_path, PLUGINS, **LISTENER, **settings) as served,
+          served.connect() as connection):
+        small = declare(served, 2, 2, "small")
+        fleet = declare(served, 40, 40)
+        for _ in range(20):
+            producer = calls.producer_id(connection)
+            for lane in range(40):
+                fleet.offer(connection, fleet.make(producer, [lane], 0))
+        assert value(Pages(served.broker).metrics(),
+                     "producers_forgotten_early_total") == 0
+        assert small.offer(connection, small.make(producer, [0], 0))
+        text, = (text for _, _, text, _ in problems(
+            served.broker.bootstrap, served.broker.dir()) if "small" in text)
+        assert "mainly those of t" in text
+
+
 def test_whole_batches_are_remembered_beyond_limits_producers(tmp_path):
     with serving(tmp_path, PLUGINS, **{"limits.producers": 5}) as served:
         fleet = declare(served, 2, 1)

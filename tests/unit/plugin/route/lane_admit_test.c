@@ -229,7 +229,7 @@ static void at_the_limit_a_client_keeps_to_its_homes(void **state)
            "    journal 2: receipt of 7 for 0 1@1.0\n");
 }
 
-static void a_small_lane_never_waits_for_memory(void **state)
+static void a_small_lane_waits_last_for_memory(void **state)
 {
     replay("lane free=3\n"
            "memory 100\n"
@@ -247,6 +247,11 @@ static void a_small_lane_never_waits_for_memory(void **state)
            "arrive c id=9\n"
            "    c: NOT_LEADER_OR_FOLLOWER\n"
            "    release c\n");
+    replay("lane free=3\n"
+           "memory 150\n"
+           "arrive a id=7\n"
+           "    a: NOT_LEADER_OR_FOLLOWER\n"
+           "    release a\n");
 }
 
 static void a_topic_without_plugins_never_waits_for_memory(void **state)
@@ -327,7 +332,7 @@ int main(void)
         cmocka_unit_test(a_refused_request_makes_its_client_the_newest),
         cmocka_unit_test(new_clients_wait_for_memory_and_known_ones_go_on),
         cmocka_unit_test(at_the_limit_a_client_keeps_to_its_homes),
-        cmocka_unit_test(a_small_lane_never_waits_for_memory),
+        cmocka_unit_test(a_small_lane_waits_last_for_memory),
         cmocka_unit_test(a_topic_without_plugins_never_waits_for_memory),
         cmocka_unit_test(
             a_new_leader_knows_the_batches_that_a_receipt_calls_stored),
