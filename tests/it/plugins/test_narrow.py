@@ -1,5 +1,6 @@
 """`narrow`: chosen producers see one partition, keep their order, and cannot
 consume. `doctor` advises it, and a running client keeps its list."""
+import json
 import re
 import zlib
 
@@ -396,6 +397,12 @@ def test_each_client_keeps_its_order(secure, client, topic):
         clients.CONFLUENT, BOSS).consume(secure.bootstrap, topic, len(events))))
 
 
+def count_offsets(secure, topic):
+    return json.loads(secure.run(
+        "sql", "--json", "select sum(high_watermark) as n from partitions "
+        f"where topic = '{topic}'"))["n"]
+
+
 @pytest.mark.clients(transactions=True)
 @pytest.mark.slow(cover="client")
 def test_each_client_commits_and_aborts(secure, client, topic):
@@ -410,6 +417,8 @@ def test_each_client_commits_and_aborts(secure, client, topic):
                 driver.do("send", "p", topic, 0, value)
                 if end == "commit":
                     ledger.add("p", None, value.encode(), subject=n % 5)
+            if client is clients.KCAT:  # it reports no acknowledgement
+                until(lambda: count_offsets(secure, topic) >= 10)
             driver.do(end, "p")
     ledger.assert_exact(consumed(topic, secure.client(
         clients.CONFLUENT, BOSS).consume(secure.bootstrap, topic, 10)))
