@@ -167,7 +167,7 @@ def test_a_batch_that_its_plain_producer_has_given_up_is_not_stored(
     assert part["ErrorCode"] == NOT_LEADER
     assert "too slow for the request's timeout" in part["ErrorMessage"]
     assert served.consume(topic) == []
-    assert "was too slow for 50000 records" in findings(served, topic)[0]["text"]
+    assert "too slow for 50000 records" in findings(served, topic)[0]["text"]
 
 
 def test_a_rejected_batch_gets_no_further_turns(served, topic):
