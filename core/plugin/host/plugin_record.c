@@ -358,7 +358,7 @@ static int plugin_record_opaque_depth(lua_State *lua, struct str value)
 /* Whether the value at the top, as text, is the record's key. */
 static bool plugin_record_is_key(lua_State *lua, struct str key)
 {
-    int64_t number;
+    int64_t number = 0;
 
     return lua_isinteger(lua, -1)
                ? str_to_i64(key, &number) && number == lua_tointeger(lua, -1)
