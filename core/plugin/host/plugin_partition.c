@@ -1,7 +1,6 @@
 /* plugin_partition.c - asks a partitioner about the records of a batch. */
 #include "plugin/host/plugin_private.h"
 
-#include "metadata/model/narrow_core.h"
 #include "plugin/host/chain.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
@@ -245,9 +244,6 @@ static void plugin_show_record(struct plugin *plugin,
 
     shown->record = batch->progress.record;
     shown->timestamp = record_timestamp(batch->header, &shown->record);
-    if (batch->choice != NULL) {
-        shown->partition = narrow_choose(batch->choice, shown->record.key);
-    }
     plugin_begin_record(plugin, plugin_record_size(&shown->record));
     if (batch->plain_values != NULL) {
         shown->plain_value = &batch->plain_values[batch->progress.count - 1];
@@ -343,8 +339,8 @@ enum plugin_turn plugin_partition_turn(struct plugin *plugin,
     if (!plugin_partition_has_rest(batch)) {
         return PLUGIN_TURN_DONE;
     }
-    *plugin->record =
-        (struct plugin_record){.partition = batch->lane, .is_there = true};
+    *plugin->record = (struct plugin_record){
+        .partition = batch->lane, .choice = batch->choice, .is_there = true};
     plugin->batch = batch;
     plugin->host.random = at->random;
     has_overrun = !plugin_loop_once(plugin, &loop, at->has_overrun);

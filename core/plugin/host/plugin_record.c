@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/registry.h"
 #include "base/text.h"
+#include "metadata/model/narrow_core.h"
 #include "plugin/host/plugin_private.h"
 #include "plugin/lua/complaint.h"
 #include "plugin/tm/asked.h"
@@ -161,7 +162,9 @@ static void plugin_push_field(lua_State *lua, struct plugin_record *it,
         return;
     case FIELD_PARTITION:
         it->was_partition_read = true;
-        lua_pushinteger(lua, it->partition);
+        lua_pushinteger(lua, it->choice == NULL
+                                 ? it->partition
+                                 : narrow_choose(it->choice, record->key));
         return;
     case FIELD_KEY_SIZE:
         lua_pushinteger(lua, plugin_size(record->key));

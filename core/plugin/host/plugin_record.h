@@ -12,6 +12,8 @@
 #include "wire/batch.h"
 #include <lua.h>
 
+struct narrow_choice;
+
 struct plugin_record {
     struct record record;
     const struct str *plain_value; /* before encode(); NULL: record.value */
@@ -19,6 +21,7 @@ struct plugin_record {
     int64_t timestamp;
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */
+    const struct narrow_choice *choice;   /* replaces it; NULL: none */
     bool is_there;
     bool was_read; /* the script has learned more than the key from it */
     bool was_partition_read;
