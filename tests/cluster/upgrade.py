@@ -381,13 +381,15 @@ def test_schemas_keep_their_ids_in_both_programs(new_cluster, tmp_path):
                 for schema in schemas]
 
     cluster = released(new_cluster()).start()
-    assert ids(cluster[1], *forms(1), forms(2)[0], forms(3)[1]) == [1, 2, 3, 4]
+    second = 2 if OLD == 9 else 1  # that program gave each form its own id
+    assert ids(cluster[1], *forms(1), forms(2)[0], forms(3)[1]) == [
+        1, second, second + 1, second + 2]
     cluster[1].stop()
     cluster[1].program = PROGRAM
     cluster.start(cluster[1])
     assert ids(cluster[1], *forms(1), *forms(2), *forms(3), *forms(4)) == [
-        1, 2, 3, 3, 4, 4, 5, 5]
-    assert ids(cluster[2], forms(4)[0]) == [5]
+        1, second, *(second + n for n in (1, 1, 2, 2, 3, 3))]
+    assert ids(cluster[2], forms(4)[0]) == [second + 3]
 
 
 @pytest.mark.parametrize(("sender", "receiver"), [
@@ -650,8 +652,9 @@ def test_a_released_broker_gets_all_heartbeats_and_pings(new_cluster):
     def is_steady():
         count = len(cluster.network.streams)
         streams = cluster.network.watch(pings=20)
-        # The controller's links, and heartbeats of broker 5 with three others.
-        return (count_busy(streams) == 4 * 4 + 2 * 3 and
+        # The controller's links; below level 10, also heartbeats of broker 5
+        # with three others.
+        return (count_busy(streams) == 4 * 4 + 2 * 3 * (OLD < 10) and
                 len(cluster.network.streams) == count)
     until("no link is replaced", is_steady)
 
