@@ -182,24 +182,26 @@ static enum err chain_run_steps(struct chain_run *run, struct chain_result *out,
     return err || !is_changed ? err : chain_rebuild(run, out, why);
 }
 
-/* Leaves out the records that the reader has had, but never all. */
-static void chain_skip_early(struct chain_run *run)
+/* The records that the reader has had, but never all. */
+static int32_t chain_count_early(const struct chain_input *input)
 {
-    const struct chain_input *input = run->input;
     int64_t first = input->first_offset - input->header->base_offset;
     struct record_iter iter;
     struct record record;
+    int32_t count = 0;
 
     record_iter_init(&iter, input->header, input->payload);
-    while (run->first + 1 < run->end && record_iter_next(&iter, &record) &&
-           record.offset_delta < first) {
-        run->first++;
+    while (count + 1 < input->header->record_count &&
+           record_iter_next(&iter, &record) && record.offset_delta < first) {
+        count++;
     }
+    return count;
 }
 
+/* first: the index of the first record for the hooks. */
 static enum err chain_start(const struct chain_input *input, bool is_fetch,
-                            struct arena *arena, struct chain_result *out,
-                            struct why *why)
+                            int32_t first, struct arena *arena,
+                            struct chain_result *out, struct why *why)
 {
     size_t count = (size_t)input->header->record_count;
     struct chain_run *run;
@@ -220,10 +222,8 @@ static enum err chain_start(const struct chain_input *input, bool is_fetch,
         .verdicts = arena_array(arena, count, sizeof(run->verdicts[0])),
         .reasons.arena = arena,
         .may_cut = input->may_cut && chain_is_in_order(input),
+        .first = first,
         .end = input->header->record_count};
-    if (run->may_cut) {
-        chain_skip_early(run);
-    }
     out->verdicts = run->verdicts;
     return chain_run_steps(run, out, why);
 }
@@ -231,7 +231,7 @@ static enum err chain_start(const struct chain_input *input, bool is_fetch,
 enum err chain_produce(const struct chain_input *input, struct arena *arena,
                        struct chain_result *out, struct why *why)
 {
-    return chain_start(input, false, arena, out, why);
+    return chain_start(input, false, 0, arena, out, why);
 }
 
 enum err chain_resume(struct chain_result *result, struct why *why)
@@ -247,5 +247,13 @@ int32_t chain_paused_member(const struct chain_result *result)
 enum err chain_fetch(const struct chain_input *input, struct arena *arena,
                      struct chain_result *out, struct why *why)
 {
-    return chain_start(input, true, arena, out, why);
+    enum err err = chain_start(input, true, 0, arena, out, why);
+
+    /* Only a slow hook skips records, so the results of others do not depend on
+     * where the reader begins. */
+    if (err || out->header.record_count == input->header->record_count ||
+        batch_last_offset(&out->header) >= input->first_offset) {
+        return err;
+    }
+    return chain_start(input, true, chain_count_early(input), arena, out, why);
 }

@@ -115,8 +115,8 @@ struct chain_input {
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
     /* With neither of these, records fail if the batch takes far too long. */
     bool may_pause; /* see chain_resume() */
-    /* The result may lack the records below first_offset, and some at its end;
-     * it has at least one. Without a view only. */
+    /* After a slow hook, the result lacks some records at its end, and may lack
+     * those below first_offset; it has at least one. Without a view only. */
     bool may_cut;
     int64_t first_offset;
 };

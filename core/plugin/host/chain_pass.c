@@ -187,7 +187,8 @@ enum err chain_pass_run(struct chain_run *run, struct chain_member *member,
                                     .member = member,
                                     .hook = hook,
                                     .at = -1,
-                                    .random = plugin_seed(run->input->header)};
+                                    .random = plugin_seed(run->input->header) ^
+                                              (uint64_t)run->first << 24};
         record_iter_init(&pass->iter, run->input->header, run->input->payload);
     }
     pass->is_paused = false;

@@ -130,6 +130,7 @@ static void log_render_start(struct log_render *job)
     job->render.plugins = plugins;
     job->render.context = log_render_context(job->call, plugins->lineup->topic);
     job->render.range = &job->range;
+    job->render.first_offset = job->offset;
     job->render.max_bytes = LOG_RENDER_BYTES_MAX;
     job->render.whole_first = true;
     job->render.now_ms = env_now_ms(env);

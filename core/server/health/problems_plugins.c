@@ -56,8 +56,8 @@ static const struct {
          "limits.plugin_time_factor"},
     [RUNNER_LATE] =
         {"slow", "was too slow",
-         "their requests timed out, so they were not stored, and each retry "
-         "starts again",
+         "their requests timed out and stored nothing, and each retry starts "
+         "again",
          "make the plugin faster, as `tidemark plugin bench` measures it; or "
          "give the producer idempotence, smaller batches or a longer "
          "request.timeout.ms"},

@@ -28,6 +28,11 @@ end }""",
     "codes": SPIN + """return { api = 1,
   encode = function(value) spin(200000); return value:reverse() end,
   decode = function(value) spin(200000); return value:reverse() end }""",
+    "draws": SPIN + """return { api = 1, needs = { "random" },
+  on_fetch = function(record)
+    if record.value == "slow" then spin(200000) end
+    return tostring(tm.random.integer(1, 1 << 50))
+  end }""",
     "masks": SPIN + """return { api = 1, on_fetch = function(record)
   spin(200000)
   if record.value == "secret" then return "masked" end
@@ -123,8 +128,31 @@ def test_a_slow_mask_gives_a_batch_in_pieces(served, topic, client,
 
 def test_a_fetch_inside_a_batch_shows_no_earlier_secret(served, topic):
     served.declare(topic, '"masks"')
-    produce(served, topic, batch([b"secret", b"open"]))
+    produce(served, topic, batch([b"secret", *[b"open"] * 3000]))
     with served.connect() as raw:
-        part = calls.fetch(raw, topic, 1)
-    assert calls.offsets(part) == [1]
+        part = calls.fetch(raw, topic, 3000)
+    assert calls.offsets(part) == [3000]
     assert b"secret" not in part["Records"]
+
+
+def test_sql_decodes_every_turn_of_a_batch(served, topic):
+    served.declare(topic, '"masks"')
+    produce(served, topic, batch([b"secret"] * 600))
+    for where, count in ("true", 600), ("offset = 500", 1):
+        assert served.rows(
+            "sql", f"select count(*) as n from records where topic = '{topic}' "
+            f"and {where} and decoded = 'masked'") == [{"n": count}]
+
+
+def test_a_quick_hook_gives_the_same_from_any_offset(served, topic):
+    served.declare(topic, '"draws"')
+    produce(served, topic, batch([b"v"] * 10))
+    with served.connect() as raw:
+        whole, later = (calls.fetch(raw, topic, at)["Records"] for at in (0, 5))
+    assert whole == later
+
+
+def test_a_slow_hook_draws_new_numbers_in_each_turn(served, topic):
+    served.declare(topic, '"draws"')
+    produce(served, topic, batch([b"slow"] * 600))
+    assert len({row["value"] for row in served.consume(topic)}) == 600
