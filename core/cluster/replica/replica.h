@@ -160,7 +160,7 @@ bool replica_is_full(const struct replica *replica);
 void replica_note_producer_wait(struct replica *replica);
 /* Any loop. When that happened last, as env_now_ms(); 0: never. */
 int64_t replica_producer_wait_ms(const struct replica *replica);
-/* Any loop. About how many entries of its log take limits.producer_memory. */
+/* Any loop. The log's entries within limits.producer_memory; it may lag. */
 uint32_t replica_producers_charged(const struct replica *replica);
 /* Owner loop. What the log knows of its producers. */
 const struct producer_state *replica_producers(const struct replica *replica);

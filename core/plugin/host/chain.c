@@ -182,7 +182,7 @@ static enum err chain_run_steps(struct chain_run *run, struct chain_result *out,
     return err || !is_changed ? err : chain_rebuild(run, out, why);
 }
 
-/* The records that the reader has had, but never all. */
+/* Counts the records below first_offset, but never the last record. */
 static int32_t chain_count_early(const struct chain_input *input)
 {
     int64_t first = input->first_offset - input->header->base_offset;

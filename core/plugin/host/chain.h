@@ -113,7 +113,7 @@ struct chain_input {
     bool wants_plain_values; /* see struct chain_result */
     bool is_for_copy;        /* the reader needs withheld_clarify() */
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
-    /* With neither of these, records fail if the batch takes far too long. */
+    /* Without may_pause or may_cut, the rest of a very slow batch fails. */
     bool may_pause; /* see chain_resume() */
     /* After a slow hook, the result lacks some records at its end, and may lack
      * those below first_offset; it has at least one. Without a view only. */

@@ -6,7 +6,8 @@
 enum {
     /* With its last five batches and its place in the map. */
     LANE_CLIENT_BYTES = 1280,
-    LANE_CLIENT_ENTRIES = 10, /* of a log take as much */
+    /* A client takes as much memory as this many entries of a log. */
+    LANE_CLIENT_ENTRIES = 10,
     /* A stream, and its share of the array's free places. */
     LANE_PAIR_BYTES = sizeof(struct lane_stream) * 4 / 3,
 };
@@ -23,7 +24,7 @@ static int64_t lane_admit_entries(const struct lane *lane)
     return (int64_t)map_count(&lane->clients) + lane->pairs;
 }
 
-/* What an idle lane keeps must be little, because there can be thousands. */
+/* A broker can have thousands of idle lanes, so each may keep only a little. */
 bool lane_is_large(const struct lane *lane)
 {
     return (int64_t)map_count(&lane->clients) * LANE_CLIENT_ENTRIES +

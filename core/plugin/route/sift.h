@@ -51,7 +51,7 @@ bool sift_is_given_up(const struct job *job);
 /* One turn of the hooks that `flags` name: ATTACHMENT_HAS_ON_PRODUCE and
  * ATTACHMENT_HAS_CODEC. Errors: for the client; see job->refusal. */
 MUST_USE enum err sift_run_serializers(struct sift *sift, int32_t flags);
-/* Counts what they have done, and gives them no further turn. */
+/* Adds the serializers' results to their counters, and ends their turns. */
 void sift_end_serializers(struct sift *sift);
 /* Lists the record in the refusal. Returns the error that it calls for. */
 enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,

@@ -222,27 +222,35 @@ void sift_end_serializers(struct sift *sift)
     sift->chain = NULL;
 }
 
-enum err sift_run_serializers(struct sift *sift, int32_t flags)
+/* Returns NULL if no serializer takes part. */
+static struct sift_chain *sift_enter_all(struct sift *sift, int32_t flags)
 {
     const struct plugin_set *plugins = sift->job->plugins;
-    struct sift_chain *chain = sift->chain;
+    struct sift_chain *chain;
+
+    if (plugins == NULL || lineup_count(plugins->lineup) == 0) {
+        return NULL;
+    }
+    chain = ARENA_NEW(&sift->arena, struct sift_chain);
+    for (int32_t i = 0; i < plugins->lineup->count; i++) {
+        sift_enter(sift, chain, plugins->items[i], flags);
+    }
+    return chain->count == 0 ? NULL : chain;
+}
+
+enum err sift_run_serializers(struct sift *sift, int32_t flags)
+{
+    bool is_first = sift->chain == NULL;
+    struct sift_chain *chain =
+        is_first ? sift_enter_all(sift, flags) : sift->chain;
     enum err err;
 
-    if (chain != NULL) {
-        err = sift_take_next_turn(sift, chain);
-    } else if (plugins == NULL || lineup_count(plugins->lineup) == 0) {
+    if (chain == NULL) {
         return ERR_NONE;
-    } else {
-        chain = ARENA_NEW(&sift->arena, struct sift_chain);
-        for (int32_t i = 0; i < plugins->lineup->count; i++) {
-            sift_enter(sift, chain, plugins->items[i], flags);
-        }
-        if (chain->count == 0) {
-            return ERR_NONE;
-        }
-        sift->chain = chain;
-        err = sift_take_first_turn(sift, chain);
     }
+    sift->chain = chain;
+    err = is_first ? sift_take_first_turn(sift, chain)
+                   : sift_take_next_turn(sift, chain);
     if (!err && chain->result.paused != NULL) {
         return ERR_NONE;
     }

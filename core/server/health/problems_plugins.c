@@ -111,7 +111,7 @@ static void problems_check_reader(struct problems *problems,
     problems_add(problems, &problem);
 }
 
-/* A client can create such a topic, whose name has kept the partitioner. */
+/* A client can re-create a topic as compacted, and it keeps its partitioner. */
 static void problems_check_compaction(struct problems *problems,
                                       const struct runner *runner)
 {

@@ -25,7 +25,7 @@ static bool problems_has_waiting(const struct problems_options *options,
     return false;
 }
 
-/* The topic whose logs here remember most; NULL: none remembers anything. */
+/* The topic with the most producer entries on this broker, or NULL. */
 static const struct topic *
 problems_find_largest(const struct problems_options *options)
 {
