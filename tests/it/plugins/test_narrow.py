@@ -67,7 +67,8 @@ def connect(served, client_id):
 
 
 def listed(connection, topic):
-    answer = connection.call("Metadata", 9, Topics=[{"Name": topic}])
+    answer = connection.call("Metadata", 9, Topics=[{"Name": topic}],
+                             AllowAutoTopicCreation=False)
     return len(answer["Topics"][0]["Partitions"])
 
 
@@ -365,7 +366,8 @@ def test_narrow_needs_its_feature_level(tmp_path):
         write(served, "t", f'{{ "by-customer", {NARROW} }}')
         assert "narrow needs feature level 11" in "".join(
             served.run("plan", code=1))
-        served.hang_up("its partitioner runs without that setting")
+        assert "its partitioner runs without that setting" in served.hang_up(
+            "1 topic created")
         with connect(served, "shop") as raw:
             until(lambda: listed(raw, "t") == PARTITIONS)
 
