@@ -152,6 +152,10 @@ struct plan_topic {
     /* The groups of Kafka Streams that would miss keys; sorted. */
     struct str *streams;
     size_t streams_count;
+    /* The groups that get no offsets in new partitions; sorted. */
+    struct str *skipping;
+    size_t skipping_count;
+    bool is_below_level;       /* so no group gets them */
     bool has_unkeyed;          /* plugins place records without a key too */
     struct plan_trial *trials; /* of PLAN_LINEUP */
     size_t trials_count;

@@ -125,6 +125,9 @@ static void judge_hide(const struct judge *judge, struct plan_item *item)
     for (size_t i = 0; i < item->topic.streams_count; i++) {
         judge_hide_group(judge, &item->topic.streams[i]);
     }
+    for (size_t i = 0; i < item->topic.skipping_count; i++) {
+        judge_hide_group(judge, &item->topic.skipping[i]);
+    }
 }
 
 static void judge_topics(struct judge *judge, const struct jsontree *names)

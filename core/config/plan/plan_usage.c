@@ -14,6 +14,7 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "metadata/state/readers_core.h"
+#include "metadata/state/state_growth_core.h"
 #include "base/memtext.h"
 
 struct usage {
@@ -368,7 +369,12 @@ static bool usage_loses_records(const struct look_topic *used)
     return used->cleanup != NULL || used->deletion != NULL;
 }
 
-/* The groups of a view lose the records of its source. */
+static bool usage_concerns_readers(const struct look_topic *used)
+{
+    return usage_loses_records(used) || used->growth != NULL;
+}
+
+/* The groups of a view count for its source. */
 static void usage_add_reader(struct usage *usage, const struct topic *topic,
                              struct str group_id)
 {
@@ -379,7 +385,7 @@ static void usage_add_reader(struct usage *usage, const struct topic *topic,
                        topic_is_view(topic) ? topic->view_of : topic->name);
     struct look_reader *reader;
 
-    if (used == NULL || !usage_loses_records(used) ||
+    if (used == NULL || !usage_concerns_readers(used) ||
         readers_has_left(&usage->look->state, group_id, topic)) {
         return;
     }
@@ -456,6 +462,33 @@ static void usage_count_keys(struct usage *usage, const struct look_topic *used,
     plan_sort_names(found->streams, found->streams_count);
 }
 
+/* Lists the groups that get no offsets in the new partitions. */
+static void usage_find_skipping(const struct usage *usage,
+                                const struct look_topic *used,
+                                struct arena *arena)
+{
+    struct plan_topic *found = &used->growth->topic;
+    struct str group_id;
+    void *first;
+
+    for (size_t at = 0; map_next(&used->groups, &at, &group_id, &first);) {
+        const struct look_reader *reader = first;
+
+        while (reader != NULL &&
+               !state_growth_may_skip(&usage->look->state, group_id,
+                                      reader->topic)) {
+            reader = reader->next;
+        }
+        if (reader != NULL) {
+            *ARRAY_PUSH_LEAN(arena, found->skipping, found->skipping_count) =
+                arena_str(arena, group_id);
+        }
+    }
+    plan_sort_names(found->skipping, found->skipping_count);
+    found->is_below_level =
+        usage->look->state.schema_version < STATE_SCHEMA_OF_GROWTH;
+}
+
 static void usage_read_records(struct usage *usage, struct arena *arena)
 {
     size_t losing = 0;
@@ -474,7 +507,7 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
     if (moving > 0) {
         streams_apps_find(&usage->look->state, &usage->arena, &streams);
     }
-    if (losing > 0) {
+    if (losing + moving > 0) {
         /* Without an answer, only the groups with offsets are named. */
         (void)!usage->look->asker->ask(usage->look,
                                        STR_LIT("{\"verb\":\"live.members\"}"),
@@ -493,6 +526,9 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
         }
         if (used->growth != NULL || used->partitioner != NULL) {
             usage_count_keys(usage, used, moving, &streams, arena);
+        }
+        if (used->growth != NULL) {
+            usage_find_skipping(usage, used, arena);
         }
         map_fini(&used->groups);
     }

@@ -39,12 +39,14 @@ static void warnings_add_keys(struct plan_warnings *list,
     }
 }
 
-struct str plan_streams_text(const struct str *groups, size_t count,
-                             struct arena *arena)
+/* the groups "a", "b" */
+static struct str warnings_list_groups(const char *noun,
+                                       const struct str *groups, size_t count,
+                                       struct arena *arena)
 {
     size_t shown = MIN(count, (size_t)PLAN_GROUPS_SHOWN);
-    struct str text = str_of(count == 1 ? "the Kafka Streams group"
-                                        : "the Kafka Streams groups");
+    struct str text =
+        arena_printf(arena, "the %s%s", noun, count == 1 ? "" : "s");
 
     for (size_t i = 0; i < shown; i++) {
         text = arena_printf(arena, "%s%s \"%s\"", text.ptr, i == 0 ? "" : ",",
@@ -53,6 +55,34 @@ struct str plan_streams_text(const struct str *groups, size_t count,
     return shown == count ? text
                           : arena_printf(arena, "%s and %zu more", text.ptr,
                                          count - shown);
+}
+
+struct str plan_streams_text(const struct str *groups, size_t count,
+                             struct arena *arena)
+{
+    return warnings_list_groups("Kafka Streams group", groups, count, arena);
+}
+
+static void warnings_add_skipping(struct plan_warnings *list,
+                                  const struct plan_topic *topic,
+                                  struct arena *arena)
+{
+    if (topic->skipping_count == 0) {
+        return;
+    }
+    warnings_add(
+        list, arena,
+        arena_printf(
+            arena,
+            "%s could skip the first records of the new partitions, because "
+            "%s: set auto.offset.reset=earliest in the consumers",
+            warnings_list_groups("group", topic->skipping,
+                                 topic->skipping_count, arena)
+                .ptr,
+            topic->is_below_level
+                ? "groups get offsets there only from feature level 11 on"
+                : "only groups that have subscribed and committed get "
+                  "offsets there"));
 }
 
 /* What readers rely on, and would lose. */
@@ -184,6 +214,7 @@ struct plan_warnings plan_warnings_of(const struct plan_item *item,
 
     warnings_add_keys(&list, item, arena);
     warnings_add_readers(&list, &item->topic, arena);
+    warnings_add_skipping(&list, &item->topic, arena);
     for (size_t i = 0; i < item->warnings_count; i++) {
         warnings_add(&list, arena, value_escape(arena, item->warnings[i]));
     }

@@ -453,6 +453,7 @@ struct coordinator *coordinator_open(const struct coordinator_options *options)
     coordinator->matcher.controller = options->controller;
     coordinator->matcher.matched = hosted_consumer_matched;
     group_refresh_init(coordinator);
+    growth_start(coordinator);
     survey_serve(&coordinator->options);
     coordinator->watch.role = tenure_follow;
     controller_watch(options->controller, &coordinator->watch);
@@ -468,6 +469,7 @@ void coordinator_stop(struct coordinator *coordinator)
     coordinator->stopping = true;
     survey_stop_serving(&coordinator->options);
     controller_unwatch(&coordinator->watch);
+    growth_stop(coordinator);
     tenure_abandon_groups(coordinator, ERR_COORDINATOR_NOT_AVAILABLE);
     env_timer_stop(coordinator->env, &coordinator->next_answers);
     coordinator_send(coordinator, &coordinator->answers);

@@ -11,6 +11,7 @@
 #include "coordinator/group/committed.h"
 #include "coordinator/group/coordinator.h"
 #include "coordinator/group/expiry.h"
+#include "coordinator/group/growth.h"
 #include "coordinator/group/matcher.h"
 #include "coordinator/group/rebalances.h"
 #include "metadata/model/author_core.h"
@@ -70,6 +71,7 @@ struct coordinator {
     struct consumer_context context;
     struct matcher matcher;
     struct group_refresh refresh;
+    struct growth growth;
     struct trace_gate refusals; /* lines about groups there is no place for */
     struct trace_gate failures; /* and about what could not be stored */
     struct trace_gate rebalance_lines; /* and about groups that rebalance */

@@ -119,6 +119,7 @@ enum group_reason {
     GROUP_REASON_ASSIGNOR_CHANGED,
     GROUP_REASON_TOPICS_CHANGED, /* while the assignor made its plan */
     GROUP_REASON_WITHHELD,       /* no member began the plan's second step */
+    GROUP_REASON_PARTITIONS_ADDED,
 };
 
 enum {
@@ -299,6 +300,10 @@ void group_planned(struct group *group, int32_t generation,
 /* Makes a stable group rebalance. */
 void group_reassign(struct group *group, enum group_reason reason,
                     int64_t now_ms, struct group_effects *out);
+/* Makes a stable group rebalance for new partitions. The reader becomes the
+ * leader: it fetches their topic, so it is told to refresh its metadata. */
+void group_follow_growth(struct group *group, struct group_member *reader,
+                         int64_t now_ms, struct group_effects *out);
 /* The deadline has come. */
 void group_tick(struct group *group, int64_t now_ms, struct group_effects *out);
 /* When group_tick() is due; INT64_MAX: never. */

@@ -143,3 +143,10 @@ void group_reassign(struct group *group, enum group_reason reason,
     must(group->state == GROUP_STABLE);
     group_prepare(group, reason, now_ms, out);
 }
+
+void group_follow_growth(struct group *group, struct group_member *reader,
+                         int64_t now_ms, struct group_effects *out)
+{
+    group->leader = reader;
+    group_reassign(group, GROUP_REASON_PARTITIONS_ADDED, now_ms, out);
+}

@@ -26,6 +26,7 @@ static const char *const reasons[] = {
     [GROUP_REASON_ASSIGNOR_CHANGED] = "the group's assignor changed",
     [GROUP_REASON_TOPICS_CHANGED] = "a topic changed during the rebalance",
     [GROUP_REASON_WITHHELD] = "partitions wait for their new owner",
+    [GROUP_REASON_PARTITIONS_ADDED] = "a topic got new partitions",
 };
 
 const char *group_reason_text(enum group_reason reason)

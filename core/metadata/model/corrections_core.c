@@ -10,6 +10,7 @@ static const char *const correction_kinds[] = {
     [CORRECTION_RESET] = "reset",
     [CORRECTION_UNDO] = "undo",
     [CORRECTION_DELETE] = "delete",
+    [CORRECTION_GROWTH] = "growth",
 };
 
 const char *correction_kind_name(enum correction_kind kind)
@@ -81,11 +82,24 @@ static struct correction *correction_begin(struct corrections *corrections,
     return correction;
 }
 
-static void correction_add(struct correction *correction,
-                           const struct corrected_offset *offset)
+static void corrections_add(struct corrections *corrections,
+                            const struct correction_row *row)
 {
+    struct correction *correction =
+        map_find(&corrections->by_group, row->group_id);
+
+    corrections->next = row->number + 1;
+    if (row->kind == CORRECTION_GROWTH) {
+        return;
+    }
+    if (correction == NULL || correction->number != row->change) {
+        correction = correction_begin(
+            corrections, row->group_id,
+            &(struct correction){
+                .kind = row->kind, .at_ms = row->at_ms, .number = row->change});
+    }
     *ARRAY_PUSH(NULL, correction->offsets, correction->offsets_count,
-                correction->offsets_capacity) = *offset;
+                correction->offsets_capacity) = row->offset;
 }
 
 /* Drops the corrections whose first row is not among the last ones: an undo
@@ -122,7 +136,7 @@ static void correcting_row(const struct correcting *c,
 
     rows_add(rows, ROW_CORRECTION_PUT);
     rows_i64(rows, c->corrections->next);
-    rows_i64(rows, c->begun->number);
+    rows_i64(rows, c->number);
     rows_i64(rows, (int64_t)c->index);
     rows_i64(rows, c->at_ms);
     rows_text(rows, str_of(correction_kind_name(c->kind)));
@@ -141,18 +155,18 @@ void correcting_note(struct correcting *c, const struct topic *topic,
     if (c->rows == NULL || before == after) {
         return;
     }
-    if (c->begun == NULL) {
-        c->begun = correction_begin(
-            c->corrections, c->group_id,
-            &(struct correction){.kind = c->kind,
-                                 .at_ms = c->at_ms,
-                                 .number = c->corrections->next});
+    if (c->number == 0) {
+        c->number = c->corrections->next;
     }
-    correction_add(c->begun, &(struct corrected_offset){.topic_id = topic->id,
-                                                        .partition = partition,
-                                                        .before = before});
     correcting_row(c, topic, partition, before, after);
-    c->corrections->next++;
+    corrections_add(
+        c->corrections,
+        &(struct correction_row){.number = c->corrections->next,
+                                 .change = c->number,
+                                 .kind = c->kind,
+                                 .at_ms = c->at_ms,
+                                 .group_id = c->group_id,
+                                 .offset = {topic->id, partition, before}});
 }
 
 /* Says who asked once for all rows, as a client's texts may be long. */
@@ -160,12 +174,12 @@ void correcting_end(const struct correcting *c, const struct author *by)
 {
     int64_t trimmed;
 
-    if (c->begun == NULL) {
+    if (c->number == 0) {
         return;
     }
     rows_add(c->rows, ROW_CORRECTION_AUTHOR);
     author_cells(by, c->rows);
-    rows_i64(c->rows, c->begun->number);
+    rows_i64(c->rows, c->number);
     trimmed = c->corrections->next - 1 - CORRECTIONS_ROWS_MAX;
     if (trimmed > 0) {
         rows_add(c->rows, ROW_CORRECTIONS_TRIM);
@@ -177,16 +191,6 @@ void correcting_end(const struct correcting *c, const struct author *by)
 void corrections_load(struct corrections *corrections,
                       const struct correction_row *row)
 {
-    struct correction *correction =
-        map_find(&corrections->by_group, row->group_id);
-
-    if (correction == NULL || correction->number != row->change) {
-        correction = correction_begin(
-            corrections, row->group_id,
-            &(struct correction){
-                .kind = row->kind, .at_ms = row->at_ms, .number = row->change});
-    }
-    correction_add(correction, &row->offset);
-    corrections->next = row->number + 1;
+    corrections_add(corrections, row);
     corrections_trim(corrections);
 }

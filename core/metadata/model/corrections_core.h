@@ -21,6 +21,8 @@ enum correction_kind {
     CORRECTION_RESET,
     CORRECTION_UNDO,
     CORRECTION_DELETE,
+    /* The offsets of new partitions. It has rows, but an undo passes it by. */
+    CORRECTION_GROWTH,
 };
 
 struct corrected_offset {
@@ -51,7 +53,7 @@ struct corrections {
 void corrections_init(struct corrections *corrections);
 void corrections_fini(struct corrections *corrections);
 
-/* "reset", "undo", "delete" */
+/* "reset", "undo", "delete", "growth" */
 const char *correction_kind_name(enum correction_kind kind);
 /* False when there is no such kind. */
 MUST_USE bool correction_kind_find(struct str name, enum correction_kind *out);
@@ -70,7 +72,7 @@ struct correcting {
     uint64_t index; /* of the command */
     int64_t at_ms;
 
-    struct correction *begun; /* private: NULL until an offset changes */
+    int64_t number; /* private: of its first row; 0 until an offset changes */
 };
 
 /* An offset changes; -1: none. Where both are equal, nothing is noted. */

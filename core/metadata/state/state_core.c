@@ -254,6 +254,7 @@ static enum err state_add_partitions(struct state_step *step,
         result->lanes_before = growth.lanes_before;
         state_settle_topic(step, growth.after->replication_factor);
         state_grow_views(step, result->topic_after);
+        state_grow_groups(step, result->topic_after, c);
     }
     return err;
 }

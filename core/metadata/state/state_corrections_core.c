@@ -206,7 +206,7 @@ enum err state_correct_groups(struct state_step *step,
     enum err err = ERR_NONE;
     struct author by;
 
-    if (!correction_kind_find(c->kind, &kind)) {
+    if (!correction_kind_find(c->kind, &kind) || kind == CORRECTION_GROWTH) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "groups cannot be corrected by \"%.*s\"",
                        STR_ARG(c->kind));

@@ -107,6 +107,11 @@ struct pace state_pace(const struct state *state,
                        const struct offset_place *place,
                        const struct offset *next);
 
+/* state_growth_core.c */
+/* Gives groups the offset 0 in the partitions that the command has added. */
+void state_grow_groups(struct state_step *step, const struct topic *grown,
+                       const struct command_add_partitions *c);
+
 /* state_queues_core.c */
 enum err state_change_queues(struct state_step *step,
                              const struct command_change_queues *c);

@@ -25,6 +25,7 @@
  *
  * Source: protocol guide, "Fetch"; KIP-74 (max_bytes), KIP-227 (sessions),
  *         KIP-320 (leader epochs), KIP-516 (topic ids). */
+#include "coordinator/group/growth.h"
 #include "server/api/configs.h"
 #include "server/api/dispatch.h"
 #include "server/api/fetch_private.h"
@@ -41,6 +42,8 @@ enum {
     FETCH_BYTES_MAX = CONFIGS_FETCH_BYTES_MAX,
     /* Nor waits longer: an empty answer before its time is none the worse. */
     FETCH_WAIT_MS_MAX = 300000,
+    /* After this time, clients have refreshed their metadata by themselves. */
+    FETCH_METADATA_AGE_MS = 300000,
 };
 
 static enum flow_verdict fetch_begin(struct flow *flow);
@@ -295,7 +298,7 @@ static enum err fetch_check_leader(struct fetch_item *item,
         found->replica, MAX(item->wish->current_leader_epoch, -1));
 
     if (body->replica_id >= 0 || body->replica_state.replica_id >= 0 ||
-        item->fetch->must_rejoin) {
+        item->fetch->must_refresh) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     item->is_unsettled =
@@ -496,7 +499,7 @@ static void fetch_throttle(struct fetch *f)
     uint64_t most = fetch_limit(f, f->body.max_bytes);
     uint64_t bytes = 0;
 
-    if (f->quota.rate == 0 || f->must_rejoin) {
+    if (f->quota.rate == 0 || f->must_refresh) {
         return;
     }
     for (uint32_t i = 0; i < f->item_count && bytes < most; i++) {
@@ -515,11 +518,44 @@ static void fetch_throttle(struct fetch *f)
     }
 }
 
+/* Whether the client must refresh its metadata, because a group lacks new
+ * partitions of one of these topics. True once for each round of growth.h, and
+ * only on connections that are older than that round. */
+static bool fetch_take_refresh(const struct fetch *f)
+{
+    const struct coordinator *coordinator = f->r->api->options.coordinator;
+    int64_t now_ms = env_now_ms(fetch_env(f));
+    int64_t *refreshed_ms = session_refreshed_ms(f->r);
+    int64_t since_ms =
+        MAX(*refreshed_ms, now_ms - MIN(conn_age_ms(f->r->request->conn),
+                                        FETCH_METADATA_AGE_MS));
+
+    if (!growth_is_stale(coordinator, NULL, since_ms)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < f->item_count; i++) {
+        const struct fetch_item *item = &f->items[i];
+        struct lookup_topic named = fetch_topic(item);
+        const struct topic *topic =
+            i > 0 && fetch_is_same_topic(item[-1].wish, item->wish)
+                ? NULL
+                : lookup_resolve(f->r, lookup_topic(f->r, &named));
+
+        if (topic != NULL &&
+            growth_is_stale(coordinator, &topic->id, since_ms)) {
+            *refreshed_ms = now_ms;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Waits for the logs to grow. False: there is enough, or the time is over. */
 static bool fetch_park(struct fetch *f)
 {
     fetch_authorize(f);
-    f->must_rejoin = f->item_count > 0 && handover_take_rejoin(f->r);
+    f->must_refresh = f->item_count > 0 &&
+                      (handover_take_rejoin(f->r) || fetch_take_refresh(f));
     for (;;) {
         int64_t left_ms = fetch_left_ms(f);
 

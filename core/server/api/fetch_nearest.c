@@ -78,7 +78,7 @@ void fetch_nearest_follow(struct fetch_item *item,
     int32_t epoch = item->wish->current_leader_epoch;
 
     /* With another epoch, the error makes the client refresh its metadata. */
-    if (found->view != NULL || f->must_rejoin || partition->leader < 0 ||
+    if (found->view != NULL || f->must_refresh || partition->leader < 0 ||
         partition->leader == options->node_id ||
         (epoch >= 0 && epoch != partition->leader_epoch)) {
         return;

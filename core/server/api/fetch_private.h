@@ -72,8 +72,8 @@ struct fetch {
     struct fetch_sessions *sessions;
     struct fetch_session *session; /* NULL: without one */
     bool incremental;
-    bool must_rejoin; /* see handover_take_rejoin() */
-    enum err err;     /* of the whole answer */
+    bool must_refresh; /* all partitions get NOT_LEADER_OR_FOLLOWER */
+    enum err err;      /* of the whole answer */
     struct fetch_item *items;
     uint32_t item_count;
     int32_t *near; /* the brokers in the client's rack; NULL: racks are off */

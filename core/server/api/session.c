@@ -148,6 +148,11 @@ struct skip_client *session_skip_client(const struct api_request *r)
     return &session_of(r)->skip_client;
 }
 
+int64_t *session_refreshed_ms(const struct api_request *r)
+{
+    return &session_of(r)->refreshed_ms;
+}
+
 struct nearest_client *session_nearest_client(const struct api_request *r)
 {
     return &session_of(r)->nearest_client;

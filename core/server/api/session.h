@@ -19,6 +19,8 @@ void session_adopt(struct conn *conn, const struct principal *principal);
 struct verb_answer **session_verb_answer(const struct api_request *r);
 /* How the connection's client follows the markers of views. */
 struct skip_client *session_skip_client(const struct api_request *r);
+/* When a Fetch last made the client refresh its metadata; 0: never. */
+int64_t *session_refreshed_ms(const struct api_request *r);
 /* The redirects that its fetches have got. */
 struct nearest_client *session_nearest_client(const struct api_request *r);
 

@@ -63,6 +63,7 @@ struct session {
     struct nearest_client nearest_client;
     struct share_client *share_client; /* owned; may be NULL */
     uint64_t unknown_member;
+    int64_t refreshed_ms;   /* see session_refreshed_ms() */
     struct env_timer timer; /* the end of its password, or of the connection */
 };
 

@@ -64,6 +64,8 @@ static const char groups_query[] =
     "    where o.group_id = m.group_id and o.topic = a.key"
     "    and o.partition = p.value))"
     "select group_id, topic, sum(records), " LOCAL_IS_SHARE
+    ", iif(count(*) < (select partitions from topics where name = topic),"
+    "      group_concat(partition, ', '), null)"
     "from unread where records > 0 "
     "and topic || '/' || partition not in (select topic || '/' || partition"
     "  from partitions where leader_epoch > 0"
@@ -121,6 +123,20 @@ static enum err local_ask(struct local *local, struct sql *sql,
     return sql_run(sql, str_of(query), &sink, mistake);
 }
 
+/* The end of the command that reads these partitions again, and no others. */
+static const char *groups_name_partitions(struct str list, struct arena *arena)
+{
+    if (list.len == 0) {
+        return "`";
+    }
+    return arena_printf(arena,
+                        memchr(list.ptr, ',', list.len) == NULL
+                            ? " --partition %.*s`"
+                            : " --partition N` for N = %.*s",
+                        STR_ARG(list))
+        .ptr;
+}
+
 /* A row of groups_query */
 static bool groups_row(void *arg, const struct sql_value *values, size_t count)
 {
@@ -129,6 +145,7 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
     struct str group = values[0].bytes;
     struct str topic = values[1].bytes;
     int64_t records = values[2].whole;
+    struct str partitions = values[4].bytes; /* empty: all */
 
     (void)count;
     local->found++;
@@ -136,17 +153,18 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
         local->doctor, "groups", DOCTOR_PROBLEM,
         arena_printf(arena,
                      "group \"%.*s\" began at the end of topic \"%.*s\": it "
-                     "has left out %s older record%s",
+                     "has left out at least %s older record%s",
                      STR_ARG(group), STR_ARG(topic),
                      print_number(arena, records).ptr, records == 1 ? "" : "s"),
         arena_printf(
             arena,
             "set %s for new groups; to read these records now, stop %s and run "
-            "`tidemark group reset %s --topic %.*s --to first`",
+            "`tidemark group reset %s --topic %.*s --to first%s",
             values[3].whole ? "start = \"earliest\" in groups.NAME.queue"
                             : "auto.offset.reset=earliest in its consumers",
             values[3].whole ? "the workers" : "them",
-            shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
+            shell_word(arena, group, "GROUP").ptr, STR_ARG(topic),
+            groups_name_partitions(partitions, arena)));
     return true;
 }
 
@@ -248,8 +266,9 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
                     STR_NULL);
     } else if (local.found == 0) {
         doctor_tell(doctor, "groups", DOCTOR_OK,
-                    STR_LIT("consumer groups: none has left out older records, "
-                            "as far as the broker knows"),
+                    STR_LIT("consumer groups: no skipped records were found "
+                            "among those that came since the broker's start "
+                            "and that no client has read"),
                     STR_NULL);
     }
     return err == ERR_NONE;

@@ -43,7 +43,7 @@ static const struct {
      "keep murmur2 reject dead_letter mark drop pass stop skip fallback"},
     {"*", "on_fetch_error", "null mark pass"},
     {"*", "apply_to", "all keyed unkeyed"},
-    {"*offsets_history", "kind", "reset undo delete"},
+    {"*offsets_history", "kind", "reset undo delete growth"},
     {"*topics", "source", words_of_sources},
     {"*_history", "source", words_of_sources},
     {"*", "cause", "retention trim client reset old_output unknown"},

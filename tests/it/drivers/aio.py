@@ -81,7 +81,8 @@ async def run_group(bootstrap, topic, group, options):
              "instance": ("group_instance_id", str)}
     consumer = aiokafka.AIOKafkaConsumer(
         topic, group_id=group, **connection(bootstrap),
-        auto_offset_reset="earliest", enable_auto_commit=False,
+        auto_offset_reset=options.get("reset", "earliest"),
+        enable_auto_commit=False,
         **{n: kind(options[k]) for k, (n, kind) in names.items()
            if k in options})
     state = lines.Group(options)

@@ -88,7 +88,8 @@ def is_of_deleted_topic(message):
 def group(bootstrap, topic, group, options):
     settings = {**connection(bootstrap), "group.id": group,
                 "auto.offset.reset": "earliest", "enable.auto.commit": False}
-    names = {"session_ms": "session.timeout.ms",
+    names = {"reset": "auto.offset.reset",
+             "session_ms": "session.timeout.ms",
              "heartbeat_ms": "heartbeat.interval.ms",
              "instance": "group.instance.id", "protocol": "group.protocol",
              "remote": "group.remote.assignor", "rack": "client.rack"}

@@ -78,8 +78,8 @@ def subscribed(bootstrap, topic, **settings):
     it asks for metadata, and it never completes the rejoin that late metadata
     causes if a poll times out meanwhile."""
     consumer = kafka.KafkaConsumer(
-        topic, **connection(bootstrap), auto_offset_reset="earliest",
-        **PATIENT, **settings)
+        topic, **connection(bootstrap), **PATIENT,
+        **{"auto_offset_reset": "earliest", **settings})
     if not kafka.__version__.startswith("2."):
         consumer.partitions_for_topic(topic)
     return consumer
@@ -103,6 +103,7 @@ def group(bootstrap, topic, group, options):
             "session_ms": ("session_timeout_ms", int),
             "heartbeat_ms": ("heartbeat_interval_ms", int),
             "rack": ("client_rack", str),
+            "reset": ("auto_offset_reset", str),
             "instance": ("group_instance_id", str)}))
     state = lines.Group(options)
     while not state.ended:

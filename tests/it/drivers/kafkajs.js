@@ -105,7 +105,7 @@ async function group (bootstrap, topic, groupId, options) {
   const consumer = connect(bootstrap).consumer(settings)
   let left = Number(options.count ?? Infinity)
   await consumer.connect()
-  await consumer.subscribe({ topic, fromBeginning: true })
+  await consumer.subscribe({ topic, fromBeginning: options.reset !== 'latest' })
   consumer.on(consumer.events.GROUP_JOIN, e => lines.say('assigned',
     (e.payload.memberAssignment[topic] ?? []).sort((a, b) => a - b).join(',')))
   await new Promise((resolve, reject) => {

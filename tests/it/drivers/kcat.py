@@ -102,7 +102,8 @@ def consume(bootstrap, topic, count, options):
 def group(bootstrap, topic, group, options):
     state = lines.Group(options)
     args = ["kcat", "-u", "-b", bootstrap, "-f", FORMAT, "-X",
-            "auto.offset.reset=earliest", *settings(options)]
+            "auto.offset.reset=" + options.get("reset", "earliest"),
+            *settings(options)]
     if "count" in options:
         args += ["-c", options["count"]]
     args += ["-G", group, topic]

@@ -106,7 +106,7 @@ async function group (bootstrap, topic, groupId, options) {
     topics: [topic],
     autocommit: false,
     mode: 'committed',
-    fallbackMode: 'earliest'
+    fallbackMode: options.reset ?? 'earliest'
   })
   stopped.then(() => stream.close())
   let left = Number(options.count ?? Infinity)

@@ -130,7 +130,8 @@ public final class Driver {
     }
 
     private KafkaConsumer<byte[], byte[]> consumer(Properties settings) {
-        settings.put("auto.offset.reset", "earliest");
+        settings.put("auto.offset.reset",
+            options.getOrDefault("reset", "earliest"));
         settings.put("enable.auto.commit", "false");
         return new KafkaConsumer<>(settings, new ByteArrayDeserializer(),
             new ByteArrayDeserializer());

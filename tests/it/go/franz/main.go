@@ -131,6 +131,9 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 		kgo.OnPartitionsRevoked(state.change(false)),
 		kgo.OnPartitionsLost(state.change(false)),
 	}
+	if options["reset"] == "latest" {
+		settings = append(settings, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	}
 	if ms := options.Number("session_ms", 0); ms > 0 {
 		settings = append(settings, kgo.SessionTimeout(time.Duration(ms)*time.Millisecond))
 	}

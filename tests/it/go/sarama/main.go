@@ -146,7 +146,9 @@ func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 
 func group(bootstrap, topic, name string, options lines.Options) error {
 	config := newConfig()
-	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if options["reset"] != "latest" {
+		config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	}
 	config.Consumer.Offsets.AutoCommit.Enable = false
 	if ms := options.Number("session_ms", 0); ms > 0 {
 		config.Consumer.Group.Session.Timeout = time.Duration(ms) * time.Millisecond

@@ -8,7 +8,7 @@ import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, LEADERLESS, TREND_COLUMN } from ".
 const MEMBER_TOPICS_SHOWN = 4;
 
 /** @type {Record<string, string>} */
-export const CHANGE_NAMES = { reset: "Reset", undo: "Undo", delete: "Deletion" };
+export const CHANGE_NAMES = { reset: "Reset", undo: "Undo", delete: "Deletion", growth: "New partitions" };
 
 /**
  * No member of a share group owns a partition or its lag.

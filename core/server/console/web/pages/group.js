@@ -33,7 +33,8 @@ async function loadSummary(id, signal) {
     sql`select ${LAG_SUMS}, count(distinct topic) as topics, count(*) as partitions,
       (select group_concat(distinct topic) from offsets where group_id = ${id} and live_has_left(group_id, topic)) as left_topics
       from lag where group_id = ${id}`,
-    sql`select kind, at, by_principal from offsets_history where group_id = ${id} order by number desc limit 1`,
+    sql`select kind, at, by_principal from offsets_history where group_id = ${id} and kind != 'growth'
+      order by number desc limit 1`,
   ], { signal });
   // SQL leaves out a group that the user may not describe. This verb names the missing right.
   if (!group) await call("group.offsets", { group: id, topics: [] }, { signal });

@@ -1,0 +1,175 @@
+/* growth.c - see growth.h. */
+#include "coordinator/group/growth.h"
+
+#include "coordinator/consumer/embedded_core.h"
+#include "coordinator/group/coordinator_private.h"
+
+/* Before each round. The first lets the other brokers apply the command. */
+static const int64_t growth_pauses_ms[] = {1000, 9000, 9000};
+
+/* What a group's assignment has of a grown topic or of one of its views. */
+struct growth_share {
+    const struct topic *source;
+    struct str reader; /* the id of a member that has a partition */
+    bool has_last;     /* some member has the last partition */
+};
+
+static struct str growth_key(const struct topic *topic)
+{
+    return str_sub(topic->id.bytes, sizeof(topic->id.bytes));
+}
+
+static size_t growth_slot(struct uuid topic_id)
+{
+    return bytes_get_u64(topic_id.bytes + 8) % GROWTH_SLOTS;
+}
+
+/* shares: struct growth_share, by the name that the group reads. */
+static void growth_add_member(const struct coordinator *coordinator,
+                              const struct stored_member *member,
+                              struct arena *arena, struct map *shares)
+{
+    const struct topics *topics =
+        &controller_state(coordinator->options.controller)->topics;
+    struct consumer_protocol_assignment all;
+
+    if (!embedded_read_assignment(member->assignment, arena, &all)) {
+        return;
+    }
+    for (int32_t i = 0; i < all.assigned_partitions_count; i++) {
+        const struct consumer_protocol_assignment_topic_partition *own =
+            &all.assigned_partitions[i];
+        const struct topic *source =
+            topics_resolve(topics, topics_find(topics, own->topic));
+        struct growth_share *share = map_find(shares, own->topic);
+
+        if (source == NULL || own->partitions_count == 0 ||
+            map_find(&coordinator->growth.topics, growth_key(source)) == NULL) {
+            continue;
+        }
+        if (share == NULL) {
+            share = ARENA_NEW(arena, struct growth_share);
+            *share = (struct growth_share){source, member->member_id, false};
+            (void)map_put(shares, own->topic, share);
+        }
+        for (int32_t j = 0; j < own->partitions_count; j++) {
+            share->has_last |=
+                own->partitions[j] == source->partitions_count - 1;
+        }
+    }
+}
+
+/* A rebalance that is under way is left to the next round. */
+static void growth_rebalance(struct coordinator *coordinator,
+                             const struct stored_group *stored,
+                             struct str reader_id)
+{
+    struct hosted *hosted = map_find(&coordinator->groups, stored->group_id);
+    struct group *group = hosted == NULL ? NULL : hosted->group;
+    struct group_effects effects = {0};
+    struct group_member *reader;
+
+    if (group == NULL || group->state != GROUP_STABLE) {
+        return;
+    }
+    reader = group_find_member(group, reader_id);
+    if (reader != NULL) {
+        group_follow_growth(group, reader, hosted_now_ms(hosted), &effects);
+        hosted_perform(hosted, &effects);
+    }
+}
+
+static void growth_check_group(struct coordinator *coordinator,
+                               const struct stored_group *stored)
+{
+    struct growth *growth = &coordinator->growth;
+    int64_t now_ms = env_now_ms(coordinator->env);
+    struct str reader = STR_NULL;
+    struct arena arena = {0};
+    struct map shares = {0};
+    struct str name;
+    void *found;
+
+    for (int32_t i = 0; i < stored->members_count; i++) {
+        growth_add_member(coordinator, &stored->members[i], &arena, &shares);
+    }
+    for (size_t at = 0; map_next(&shares, &at, &name, &found);) {
+        const struct growth_share *share = found;
+
+        if (!share->has_last) {
+            growth->stale_ms[growth_slot(share->source->id)] = now_ms;
+            growth->last_ms = now_ms;
+            reader = share->reader;
+        }
+    }
+    if (!str_is_null(reader)) {
+        growth_rebalance(coordinator, stored, reader);
+    }
+    map_fini(&shares);
+    arena_reset(&arena);
+}
+
+static void growth_run_round(struct env_timer *timer)
+{
+    struct coordinator *coordinator =
+        container_of(timer, struct coordinator, growth.timer);
+    struct growth *growth = &coordinator->growth;
+    const struct groups *groups =
+        &controller_state(coordinator->options.controller)->groups;
+    const struct stored_group *stored;
+
+    for (size_t at = 0; groups_next(groups, &at, &stored);) {
+        if (stored->type == GROUP_TYPE_CLASSIC &&
+            str_eq(stored->protocol_type, STR_LIT("consumer"))) {
+            growth_check_group(coordinator, stored);
+        }
+    }
+    if (++growth->round < ARRAY_COUNT(growth_pauses_ms)) {
+        env_timer_set(coordinator->env, timer, growth_pauses_ms[growth->round]);
+    } else {
+        map_fini(&growth->topics);
+    }
+}
+
+/* All topics that grow before the first round share it. */
+static void growth_note(struct controller_watch *watch,
+                        const struct state_result *result)
+{
+    struct coordinator *coordinator =
+        container_of(watch, struct coordinator, growth.watch);
+    struct growth *growth = &coordinator->growth;
+
+    if (result->type != COMMAND_ADD_PARTITIONS || result->err != ERR_NONE) {
+        return;
+    }
+    if (growth->round > 0 || map_count(&growth->topics) == 0) {
+        growth->round = 0;
+        env_timer_set(coordinator->env, &growth->timer, growth_pauses_ms[0]);
+    }
+    (void)map_put(&growth->topics, growth_key(result->topic_after), growth);
+}
+
+void growth_start(struct coordinator *coordinator)
+{
+    coordinator->growth.timer.fire = growth_run_round;
+    coordinator->growth.watch.applied = growth_note;
+    controller_watch(coordinator->options.controller,
+                     &coordinator->growth.watch);
+}
+
+void growth_stop(struct coordinator *coordinator)
+{
+    controller_unwatch(&coordinator->growth.watch);
+    env_timer_stop(coordinator->env, &coordinator->growth.timer);
+    map_fini(&coordinator->growth.topics);
+}
+
+bool growth_is_stale(const struct coordinator *coordinator,
+                     const struct uuid *topic_id, int64_t since_ms)
+{
+    const struct growth *growth = &coordinator->growth;
+
+    return since_ms < (topic_id == NULL
+                           ? growth->last_ms
+                           : growth->stale_ms[growth_slot(*topic_id)]);
+}
