@@ -175,6 +175,7 @@ local ours = {
     { 1020, "STOPPING", true, "the broker is stopping", wire = "NOT_LEADER_OR_FOLLOWER" },
     { 1021, "SYSTEM", false, "the operating system refused the call", wire = "UNKNOWN_SERVER_ERROR" },
     { 1022, "UNKNOWN_VERB", false, "the broker does not know the verb", wire = "UNSUPPORTED_VERSION" },
+    { 1023, "KEEPS_ORDER", false, "the topic's partitioning changes only behind a barrier", wire = "POLICY_VIOLATION" },
 }
 
 return { kafka = kafka, ours = ours }

@@ -217,8 +217,9 @@ insert or replace into plugin_attachments (topic, stage, plugin, generation,
     by_principal, by_client_id, by_address, by_file, by_line)
 values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
 
--- ATTACHMENT_NARROW: plugin_attachments narrow
-update plugin_attachments set narrow = ?
+-- ATTACHMENT_SETTINGS: plugin_attachments settings
+update plugin_attachments set narrow = ?, keep_order = ? is not null,
+    active_partitions = ?
 where topic = ? and stage = 'partitioner';
 
 -- ATTACHMENTS_DELETE: plugin_attachments delete
@@ -472,3 +473,18 @@ delete from subjects where subject = ?;
 
 -- DIGEST_PUT: digest put
 insert or replace into digest values (1, ?, ?);
+
+-- BARRIER_PUT: barriers put
+insert or replace into barriers (topic, phase, since, problem, ends, first_ends,
+    tries, wait_ms, change, log_index, epochs)
+values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
+
+-- BARRIER_DELETE: barriers delete
+delete from barriers where topic = ?;
+
+-- BARRIER_READER_PUT: barrier_readers put
+insert into barrier_readers (topic, place, group_id, is_ignored)
+values (?, ?, ?, ?);
+
+-- BARRIER_READERS_DELETE: barrier_readers delete
+delete from barrier_readers where topic = ?;

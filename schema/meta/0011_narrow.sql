@@ -4,3 +4,31 @@
 alter table plugin_attachments add column narrow text;
 alter table plugin_history add column narrow text;
 alter table plugin_history add column old_narrow text;
+
+-- The topic's keys of the same names, which belong to its partitioner.
+alter table plugin_attachments add column keep_order integer not null default 0;
+alter table plugin_attachments add column active_partitions integer;
+
+-- The last change of the partitioning of each topic with keep_order.
+create table barriers (
+    topic text primary key,
+    phase text not null,
+    since integer not null,
+    problem text,
+    ends text not null,
+    first_ends text not null,
+    tries integer not null,
+    wait_ms integer not null,
+    change integer not null,
+    log_index integer not null,
+    epochs integer not null
+) without rowid;
+
+-- The readers that this change waits for, and the patterns that it ignores.
+create table barrier_readers (
+    topic text not null,
+    place integer not null,
+    group_id text not null,
+    is_ignored integer not null,
+    primary key (topic, place)
+) without rowid;

@@ -150,6 +150,8 @@ struct command plugin_attach_command(const struct attachment_spec *spec,
                           .apply_to = spec->words.apply_to,
                           .keep = spec->keep,
                           .narrow = spec->narrow,
+                          .keep_order = spec->keep_order,
+                          .active_partitions = spec->active_partitions,
                           .at_ms = at_ms}};
 
     AUTHOR_COPY(&command.attach_plugin.by, &spec->by);

@@ -42,6 +42,7 @@ enum mesh_purpose {
     MESH_REPAIR,  /* damaged ranges of logs; from feature level 8 on */
     MESH_TXN,     /* Join and Ended of transactions; from level 8 on */
     MESH_HISTORY, /* traffic and lag, for a console; from level 8 on */
+    MESH_BARRIER, /* the progress of keep_order; from level 11 on */
     MESH_PURPOSES,
 };
 

@@ -781,6 +781,13 @@ static const struct db_table db_tables[] = {
      .each = db_load_partitioner,
      .since = STATE_SCHEMA_OF_PLUGINS},
 
+    /* barriers: after topics. */
+    {.read = "select * from barriers",
+     .children = "select group_id, is_ignored from barrier_readers "
+                 "where topic = ? order by place",
+     .each = db_load_barrier,
+     .since = STATE_SCHEMA_OF_BARRIERS},
+
     /* pipeline_checkpoints */
     {.read = "select pipeline, checkpoint from pipeline_checkpoints",
      .each = db_load_checkpoint,

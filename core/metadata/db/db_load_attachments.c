@@ -22,6 +22,8 @@ enum {
     COLUMN_FIRST_EPOCHS,
     COLUMN_QUEUE,
     COLUMN_NARROW,
+    COLUMN_KEEP_ORDER,
+    COLUMN_ACTIVE_PARTITIONS,
 };
 
 /* The texts are borrowed from the row. False: it is damaged. */
@@ -52,6 +54,10 @@ static bool db_read_attachment(const struct db_loader *loader,
     }
     if (loader->state->schema_version >= STATE_SCHEMA_OF_NARROW) {
         out->narrow = db_text(row, COLUMN_NARROW);
+        out->keep_order = sqlite3_column_int(row, COLUMN_KEEP_ORDER)
+                              ? STR_LIT("true")
+                              : STR_NULL;
+        out->active_partitions = db_text(row, COLUMN_ACTIVE_PARTITIONS);
     }
     if (str_is_null(out->plugin)) {
         return out->stage != ATTACHMENT_SERIALIZER;

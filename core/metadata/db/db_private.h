@@ -96,6 +96,9 @@ enum err db_damaged(struct db_loader *loader, const char *table,
 enum err db_load_partitioner(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_lineup(struct db_loader *loader, sqlite3_stmt *row);
 
+/* db_load_barriers.c */
+enum err db_load_barrier(struct db_loader *loader, sqlite3_stmt *row);
+
 /* db_load_transactions.c */
 enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_partition(struct db_loader *loader, sqlite3_stmt *row);

@@ -157,7 +157,9 @@ bool attachment_is_same(const struct attachment *a, const struct attachment *b)
            a->on_fetch_error == b->on_fetch_error &&
            a->apply_to == b->apply_to && a->flags == b->flags &&
            str_eq(a->options, b->options) && str_eq(a->keep, b->keep) &&
-           str_eq(a->narrow, b->narrow) && str_eq(a->queue, b->queue);
+           str_eq(a->narrow, b->narrow) && str_eq(a->queue, b->queue) &&
+           str_eq(a->keep_order, b->keep_order) &&
+           str_eq(a->active_partitions, b->active_partitions);
 }
 
 struct attachment attachment_copy(const struct attachment *from,
@@ -171,7 +173,21 @@ struct attachment attachment_copy(const struct attachment *from,
     copy.options = arena_str(arena, from->options);
     copy.keep = arena_str(arena, from->keep);
     copy.narrow = arena_str(arena, from->narrow);
+    copy.keep_order = arena_str(arena, from->keep_order);
+    copy.active_partitions = arena_str(arena, from->active_partitions);
     return copy;
+}
+
+int32_t attachment_active_count(const struct attachment *partitioner,
+                                int32_t partitions)
+{
+    int64_t count;
+
+    return partitioner != NULL &&
+                   str_to_i64(partitioner->active_partitions, &count) &&
+                   count > 0
+               ? (int32_t)MIN(count, (int64_t)partitions)
+               : partitions;
 }
 
 bool attachment_matches(struct str pattern, struct str text)
@@ -223,6 +239,10 @@ uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a)
     fingerprint_text(&h, a->keep);
     if (!str_is_null(a->narrow)) {
         fingerprint_text(&h, a->narrow);
+    }
+    if (!str_is_null(a->keep_order) || !str_is_null(a->active_partitions)) {
+        fingerprint_text(&h, a->keep_order);
+        fingerprint_text(&h, a->active_partitions);
     }
     fingerprint_int(&h, a->attached_at_ms);
     fingerprint_int(&h, (int64_t)a->index);

@@ -82,7 +82,10 @@ struct attachment {
     struct str options; /* a JSON object */
     struct str keep;    /* partitioners: a JSON object; null otherwise */
     struct str narrow;  /* partitioners: see narrow_core.h; null: not set */
-    uint64_t index;     /* of the command that last changed it */
+    /* Of a live partitioner; null: not set. topic_core.h reads them. */
+    struct str keep_order;        /* "true" */
+    struct str active_partitions; /* a decimal number */
+    uint64_t index;               /* of the command that last changed it */
     int64_t attached_at_ms;
 };
 
@@ -115,6 +118,10 @@ bool attachment_is_same(const struct attachment *a, const struct attachment *b);
 /* A copy whose texts lie in the arena, each followed by a NUL. */
 struct attachment attachment_copy(const struct attachment *from,
                                   struct arena *arena);
+/* How many of a topic's partitions its partitioner chooses from. partitioner:
+ * may be NULL. */
+int32_t attachment_active_count(const struct attachment *partitioner,
+                                int32_t partitions);
 /* Whether the text is the pattern, which may end in "*". */
 bool attachment_matches(struct str pattern, struct str text);
 

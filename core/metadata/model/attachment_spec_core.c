@@ -15,6 +15,10 @@ const struct attachment_setting attachment_settings[] = {
     {"allow_unassigned", .flag = ATTACHMENT_ALLOWS_UNASSIGNED},
     {"keep", TEXT(keep), .of_partitioner = true},
     {"narrow", TEXT(narrow), .of_partitioner = true, .is_optional = true},
+    {"keep_order", TEXT(keep_order), .of_partitioner = true,
+     .is_optional = true},
+    {"active_partitions", TEXT(active_partitions), .of_partitioner = true,
+     .is_optional = true},
     {0},
 };
 
@@ -54,6 +58,9 @@ struct attachment_spec attachment_spec_of(const struct attachment *attachment)
                                     .words = attachment_words_of(attachment),
                                     .keep = attachment->keep,
                                     .narrow = attachment->narrow,
+                                    .keep_order = attachment->keep_order,
+                                    .active_partitions =
+                                        attachment->active_partitions,
                                     .flags = attachment->flags};
 }
 

@@ -23,8 +23,10 @@ struct attachment_spec {
     struct str options; /* a JSON object */
     struct attachment_words words;
     struct str keep; /* a JSON object: the clients whose records do not move */
-    struct str narrow; /* as in struct attachment */
-    int32_t flags;     /* enum attachment_flag */
+    struct str narrow; /* these three: as in struct attachment */
+    struct str keep_order;
+    struct str active_partitions;
+    int32_t flags; /* enum attachment_flag */
     struct author by;
 };
 

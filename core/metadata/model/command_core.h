@@ -63,7 +63,8 @@
     COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)                     \
     COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)                         \
     COMMAND(40, NOTE_COPIES, note_copies, 10, 0, true)                         \
-    COMMAND(41, DETACH_KEPT, detach_kept, 11, 0, false)
+    COMMAND(41, DETACH_KEPT, detach_kept, 11, 0, false)                        \
+    COMMAND(42, CHANGE_BARRIER, change_barrier, 11, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

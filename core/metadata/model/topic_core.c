@@ -37,7 +37,8 @@ static size_t topic_attachment_texts_bytes(const struct attachment *a)
 {
     return a == NULL ? 0
                      : a->plugin.len + 1 + a->options.len + 1 + a->keep.len +
-                           1 + a->narrow.len + 1;
+                           1 + a->narrow.len + 1 + a->keep_order.len + 1 +
+                           a->active_partitions.len + 1;
 }
 
 static size_t topic_texts_bytes(const struct topic_parts *parts)
@@ -139,6 +140,9 @@ topic_keep_partitioner(struct topic_room *room, const struct attachment *from)
     partitioner->options = topic_keep_text(room, from->options);
     partitioner->keep = topic_keep_text(room, from->keep);
     partitioner->narrow = topic_keep_text(room, from->narrow);
+    partitioner->keep_order = topic_keep_text(room, from->keep_order);
+    partitioner->active_partitions =
+        topic_keep_text(room, from->active_partitions);
     return partitioner;
 }
 
@@ -179,7 +183,10 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->overrides_count = parts->overrides_count;
     topic->partitioner = topic_keep_partitioner(&room, parts->partitioner);
     topic->shadow = topic_keep_partitioner(&room, parts->shadow);
+    topic->active_count =
+        attachment_active_count(topic->partitioner, topic->partitions_count);
     topic->serializers = lineup_ref(parts->serializers);
+    topic->barrier = barrier_ref(parts->barrier);
     topic->lanes_id = parts->lanes_id;
     topic->is_lanes = topic_name_is_lanes(parts->name);
     topic->settings = *parts->defaults;
@@ -212,6 +219,7 @@ struct topic_parts topic_parts_of(const struct topic *topic,
                                 .partitioner = topic->partitioner,
                                 .shadow = topic->shadow,
                                 .serializers = topic->serializers,
+                                .barrier = topic->barrier,
                                 .lanes_id = topic->lanes_id,
                                 .defaults = defaults,
                                 .view_of = topic->view_of,
@@ -240,6 +248,7 @@ void topic_unref(struct topic *topic)
             mem_free(parsed);
         }
         lineup_unref(topic->serializers);
+        barrier_unref(topic->barrier);
         mem_free(topic);
     }
 }
@@ -366,10 +375,23 @@ uint64_t topic_fingerprint(const struct topic *topic)
         fingerprint_text(&h, topic->view_of);
         fingerprint_text(&h, topic->view_definition);
     }
+    if (topic->barrier != NULL) {
+        fingerprint_int(&h, (int64_t)barrier_fingerprint(topic->barrier));
+    }
     if (topic->shadow != NULL) {
         h = attachment_fingerprint(h, topic->shadow);
     }
     return topic->partitioner == NULL
                ? h
                : attachment_fingerprint(h, topic->partitioner);
+}
+
+int64_t topic_sum_epochs(const struct topic *topic)
+{
+    int64_t sum = 0;
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        sum += (int64_t)topic->partitions[i].leader_epoch + 1;
+    }
+    return sum;
 }

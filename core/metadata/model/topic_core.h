@@ -9,6 +9,7 @@
 #define META_TOPIC_CORE_H
 
 #include "base/uuid.h"
+#include "metadata/model/barrier_core.h"
 #include "metadata/model/lineup_core.h"
 #include "metadata/model/topic_config_core.h"
 #include <stdatomic.h>
@@ -125,13 +126,15 @@ struct topic {
     _Atomic uint32_t refs; /* private */
     int32_t partitions_count;
     int32_t writable_count; /* of them: see topic_partition_is_writable() */
+    int32_t active_count; /* its partitioner chooses among the first so many */
     int32_t overrides_count;
     /* The plugin that places its records; NULL: it never had one. */
     const struct attachment *partitioner;
     const struct attachment *shadow; /* beside the partitioner; likewise */
     struct lineup *serializers;      /* NULL: it never had any */
-    struct uuid lanes_id; /* of __lanes.NAME; zero until a plugin needs it */
-    bool is_lanes;        /* of another topic: no client may know of it */
+    struct barrier *barrier; /* of its last change in order; NULL: none */
+    struct uuid lanes_id;    /* of __lanes.NAME; zero until a plugin needs it */
+    bool is_lanes;           /* of another topic: no client may know of it */
     int16_t replication_factor; /* as asked for, or a TOPIC_FACTOR_ value */
     struct uuid id;
     /* Counts the topics of this name that NAME.dlq has seen; 0: NAME.dlq did
@@ -172,6 +175,13 @@ static inline bool topic_has_partitioner(const struct topic *topic)
 {
     return topic->partitioner != NULL &&
            !str_is_null(topic->partitioner->plugin);
+}
+
+/* Whether its partitioning may change only behind a barrier. */
+static inline bool topic_keeps_order(const struct topic *topic)
+{
+    return topic->partitioner != NULL &&
+           !str_is_null(topic->partitioner->keep_order);
 }
 
 /* Whether a shadow_partitioner is attached now. */
@@ -225,6 +235,7 @@ struct topic_parts {
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */
     struct lineup *serializers;           /* NULL: none */
+    struct barrier *barrier;              /* NULL: none */
     struct uuid lanes_id;
     const struct topic_settings *defaults;
     int16_t replication_factor;
@@ -261,6 +272,8 @@ void topic_override_settings(const struct topic *topic,
                              struct topic_settings *settings);
 /* Whether the broker holds a replica of any of its partitions. */
 bool topic_has_replica_on(const struct topic *topic, int32_t broker_id);
+/* It grows when a partition is added or gets another leader epoch. */
+int64_t topic_sum_epochs(const struct topic *topic);
 /* The topic's part of the digest; see base/fingerprint.h. */
 uint64_t topic_fingerprint(const struct topic *topic);
 

@@ -287,6 +287,19 @@ struct topic *topics_attach(struct topics *topics, const struct topic *topic,
     return topics_replace(topics, *after);
 }
 
+struct topic *topics_set_barrier(struct topics *topics,
+                                 const struct topic *topic,
+                                 const struct barrier *barrier,
+                                 struct topic **after)
+{
+    struct topic_parts parts = topic_parts_of(topic, &topics->defaults);
+
+    parts.barrier = barrier_new(barrier);
+    *after = topic_new(&parts);
+    barrier_unref(parts.barrier);
+    return topics_replace(topics, *after);
+}
+
 struct lineup *topics_find_lineup(const struct topics *topics, struct str name)
 {
     return map_find(&topics->lineups, name);

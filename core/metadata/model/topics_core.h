@@ -119,6 +119,11 @@ const struct topic *topics_find_owner(const struct topics *topics,
 struct topic *topics_attach(struct topics *topics, const struct topic *topic,
                             struct attachment *partitioner,
                             struct topic **after);
+/* The same for a copy of this barrier. */
+struct topic *topics_set_barrier(struct topics *topics,
+                                 const struct topic *topic,
+                                 const struct barrier *barrier,
+                                 struct topic **after);
 /* The partitioner and the shadow that wait for the next topic of this name, as
  * a topic without partitions or id. Borrowed, as topics_find(). NULL: there are
  * none, as for every name of an existing topic or view. */

@@ -239,8 +239,18 @@ static enum err state_add_partitions(struct state_step *step,
     struct topics *topics = &step->state->topics;
     struct topics_growth growth = {0};
     struct state_first_partitioner partitioner;
+    const struct topic *topic = topics_find_id(topics, c->topic_id);
     enum err err = state_read_grown_partitioner(step, c, &partitioner);
 
+    if (err == ERR_NONE && topic != NULL) {
+        struct partitioning after = partitioning_of(topic);
+
+        after.partitions += c->partitions_count;
+        if (partitioner.is_set) {
+            after.partitioner = &partitioner.attachment;
+        }
+        err = state_check_order(step, topic, &after);
+    }
     err = err ? err
               : topics_grow(topics, result->index, c, step->rows, &growth,
                             &result->why);
@@ -289,6 +299,7 @@ static enum err state_delete_topic(struct state_step *step,
     offsets_remove_topic(&step->state->offsets, topic->id, topic->name,
                          step->rows);
     state_forget_facts(step, topic);
+    state_forget_barrier(step, topic);
     if (has_columns) {
         state_note_deleted(step, topic, c);
     }
@@ -467,6 +478,9 @@ enum err state_apply(struct state *state, const struct state_entry *entry,
     }
     if (result->err == ERR_NONE) {
         result->err = state_dispatch(&step, &decoded);
+    }
+    if (result->err == ERR_NONE && step.is_switch) {
+        state_raise_barrier(&step);
     }
     state_note_change(result, result->lanes_before, result->lanes_after);
     state_note_change(result, result->topic_before, result->topic_after);

@@ -287,6 +287,20 @@ static bool state_lineup_is_same(const struct lineup *before,
     return is_same;
 }
 
+static enum err state_check_lineup_order(struct state_step *step,
+                                         const struct lineup *next)
+{
+    const struct topic *topic = topics_find(&step->state->topics, next->topic);
+    struct partitioning after;
+
+    if (topic == NULL) {
+        return ERR_NONE;
+    }
+    after = partitioning_of(topic);
+    after.serializers = next;
+    return state_check_order(step, topic, &after);
+}
+
 static enum err state_put_lineup(struct state_step *step,
                                  const struct command_set_lineup *c,
                                  bool is_of_view)
@@ -304,6 +318,7 @@ static enum err state_put_lineup(struct state_step *step,
     struct attachment codec;
     enum err err = state_read_items(step, c, before, &next);
 
+    err = err ? err : state_check_lineup_order(step, &next);
     if (err != ERR_NONE) {
         return err;
     }

@@ -111,8 +111,18 @@ void state_keep_plugin_change(struct state_step *step, struct str topic,
                               const struct attachment *after,
                               const struct author *by)
 {
-    history_note(&(struct history){step, topic, after->attached_at_ms, by},
-                 before, after);
+    struct attachment rest = *after;
+
+    /* These keys belong to the topic, and a rollback leaves them as they are.
+     */
+    rest.keep_order = before == NULL ? STR_NULL : before->keep_order;
+    rest.active_partitions =
+        before == NULL ? STR_NULL : before->active_partitions;
+    if (before == NULL || attachment_is_same(before, after) ||
+        !attachment_is_same(before, &rest)) {
+        history_note(&(struct history){step, topic, after->attached_at_ms, by},
+                     before, after);
+    }
 }
 
 /* The rules by which a new item finds the old item that it replaces. */

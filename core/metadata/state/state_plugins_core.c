@@ -214,9 +214,12 @@ static enum err state_read_attachment(struct state_step *step,
     out->generation = c->generation;
     out->options = c->options;
     out->keep = c->keep;
-    if (out->stage == ATTACHMENT_PARTITIONER && c->narrow.len > 0 &&
+    if (out->stage == ATTACHMENT_PARTITIONER &&
         step->state->schema_version >= STATE_SCHEMA_OF_NARROW) {
-        out->narrow = c->narrow;
+        out->narrow = c->narrow.len > 0 ? c->narrow : STR_NULL;
+        out->keep_order = c->keep_order.len > 0 ? STR_LIT("true") : STR_NULL;
+        out->active_partitions =
+            c->active_partitions.len > 0 ? c->active_partitions : STR_NULL;
     }
     return attachment_read_words(&words, out, why);
 }
@@ -235,9 +238,13 @@ static struct topic *state_store_partitioner(struct state_step *step,
 
     rows_add(step->rows, ROW_ATTACHMENT_PUT);
     state_attachment_cells(old->name, attachment, by, step->rows);
-    if (!str_is_null(attachment->narrow)) {
-        rows_add(step->rows, ROW_ATTACHMENT_NARROW);
+    if (attachment->narrow.len + attachment->keep_order.len +
+            attachment->active_partitions.len >
+        0) {
+        rows_add(step->rows, ROW_ATTACHMENT_SETTINGS);
         rows_text(step->rows, attachment->narrow);
+        rows_text(step->rows, attachment->keep_order);
+        rows_text(step->rows, attachment->active_partitions);
         rows_text(step->rows, old->name);
     }
     state_audit_partitioner(step, old->name, before, attachment, by);
@@ -280,15 +287,22 @@ enum err state_attach_plugin(struct state_step *step,
     struct attachment attachment;
     struct topic *after;
     struct author by;
+    const struct topic *topic =
+        topics_find_id(&step->state->topics, c->topic_id);
     enum err err = state_check_attach(step, c, &attachment);
 
+    if (err == ERR_NONE && attachment.stage == ATTACHMENT_PARTITIONER) {
+        struct partitioning wanted = partitioning_of(topic);
+
+        wanted.partitioner = &attachment;
+        err = state_check_order(step, topic, &wanted);
+    }
     if (err != ERR_NONE) {
         return err;
     }
     AUTHOR_COPY(&by, &c->by);
-    step->result->topic_before = state_store_partitioner(
-        step, topics_find_id(&step->state->topics, c->topic_id), &attachment,
-        &by, &after);
+    step->result->topic_before =
+        state_store_partitioner(step, topic, &attachment, &by, &after);
     step->result->topic_after = topic_ref(after);
     return ERR_NONE;
 }

@@ -3,6 +3,7 @@
 #define META_STATE_PRIVATE_H
 
 #include "metadata/model/author_core.h"
+#include "metadata/model/partitioning_core.h"
 #include "metadata/state/state_core.h"
 
 enum {
@@ -18,6 +19,7 @@ struct state_step {
     struct rows *rows;
     struct state_result *result;
     bool has_new_defaults; /* so a draft replaces even an unchanged topic */
+    bool is_switch;        /* see state_check_order() */
 };
 
 /* The topic that the command would change, for the guards of pipelines and
@@ -37,6 +39,18 @@ bool state_take_producer_ids(struct state_step *step,
 
 /* One function for each command; as all of them, they refuse by result->why and
  * have changed nothing then. */
+
+/* state_barriers_core.c */
+enum err state_change_barrier(struct state_step *step,
+                              const struct command_change_barrier *c);
+/* Refuses a partitioning that needs a barrier, unless the topic is ready for
+ * the switch. Then it sets step->is_switch. */
+enum err state_check_order(struct state_step *step, const struct topic *topic,
+                           const struct partitioning *after);
+/* After the command of such a step has succeeded. */
+void state_raise_barrier(struct state_step *step);
+/* After the topic was deleted. */
+void state_forget_barrier(struct state_step *step, const struct topic *topic);
 
 /* state_brokers_core.c */
 /* Runs the elections of all partitions, after a change of their rules. */

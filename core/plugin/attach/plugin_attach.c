@@ -199,6 +199,8 @@ static enum err plugin_attach_read(const struct attachment_spec *spec,
     out->options = spec->options;
     out->keep = spec->keep;
     out->narrow = spec->narrow;
+    out->keep_order = spec->keep_order;
+    out->active_partitions = spec->active_partitions;
     out->flags = spec->flags;
     return attachment_read_words(&spec->words, out, why);
 }

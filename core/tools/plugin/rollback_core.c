@@ -68,6 +68,10 @@ bool rollback_choose(const struct rollback_wish *wish, struct str topic,
         if (found != NULL) {
             out->attachment = *found;
             out->attachment.queue = now->queue;
+            if (found->mode == ATTACHMENT_LIVE) {
+                out->attachment.keep_order = now->keep_order;
+                out->attachment.active_partitions = now->active_partitions;
+            }
             rollback_keep_narrow(now, &out->attachment);
             return !str_is_null(found->plugin); /* a rollback never detaches */
         }

@@ -9,6 +9,8 @@
 #define LIVE_RULE(name, verb, request, right, merge) {name, right, false},
 
 static const struct table_rule table_rules[] = {
+    {"barrier_readers", BY_ROW, false},
+    {"barriers", BY_ROW, false},
     {"config_history", BY_ROW, false},
     {"created_topics", BY_ROW, true},
     {"deleted_groups", BY_ROW, false},

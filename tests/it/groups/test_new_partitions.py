@@ -168,7 +168,7 @@ def test_queues_and_pipelines_read_them_without_offsets(site, raw, topic):
     site.apply(config(1))
     with share.Member(site.bootstrap, topic, topic) as worker:
         until(lambda: site.send(topic, "old") or worker.fetch())
-        until(lambda: offsets(raw, "pipeline.p"))
+        until(lambda: offsets(raw, "tidemark.pipeline.p"))
         assert WARNING not in site.apply(config(2))
         site.send(topic, "new", partition=1)
         until(lambda: "new" in site.values("out"))
