@@ -193,6 +193,20 @@ def test_a_declared_topic_warns_before_feature_level_8(
         f"It is declared in {config}:1")
 
 
+def test_a_topic_shows_its_owner_and_its_protection(
+        start_brokers, console, tmp_path):
+    config = tmp_path / "config.lua"
+    config.write_text(f"topics = {{ orders = {{ owner = '{HTML}', "
+                      f"description = 'All {HTML}', protect = true }} }}")
+    page = console(start_brokers(CONFIG=config), route("topics", "orders"))
+    heading = page.locator("header.heading")
+    for text in f"Owner: {HTML}", f"All {HTML}", "protected":
+        expect(heading).to_contain_text(text)
+    delete = page.get_by_role("button", name="Delete", exact=True)
+    expect(delete).to_be_disabled()
+    assert "protect = false" in delete.get_attribute("title")
+
+
 def fill_old(broker, raw):
     """A topic with 100 keys that are 20 days old. Its group lacks 70."""
     topic = unique("old")

@@ -7,6 +7,7 @@
 
 #include "base/must.h"
 #include "cluster/controller/plugin_attach_core.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 
 static struct topic_alter *topic_alter_of(struct controller_change *change)
@@ -85,11 +86,12 @@ static enum err topic_alter_list(const struct topic *topic,
     return ERR_NONE;
 }
 
-/* DescribeConfigs shows plugins as configs, but only config.lua can change
- * them. Tools that send back the value that they were shown get no error. */
-static enum err topic_alter_plugins(const struct topic *topic,
-                                    const struct topic_alter_config *in,
-                                    struct str shown, struct why *why)
+/* DescribeConfigs shows plugins and labels as configs, but only config.lua can
+ * change them. Tools that send back the value that they were shown get no
+ * error. */
+static enum err topic_alter_read_only(const struct topic *topic,
+                                      const struct topic_alter_config *in,
+                                      struct str shown, struct why *why)
 {
     size_t prefix = strlen("tidemark.");
 
@@ -170,6 +172,28 @@ static enum err topic_alter_mirror(const struct topic *topic,
     return ERR_NONE;
 }
 
+static enum err topic_alter_label(const struct state *state,
+                                  const struct topic *topic,
+                                  const struct topic_alter_config *in,
+                                  struct command_alter_topic *command,
+                                  struct why *why)
+{
+    struct str now = topic_find_override(topic, in->name);
+
+    if (!str_eq(command->source, STR_LIT("config.lua"))) {
+        return topic_alter_read_only(topic, in,
+                                     str_is_null(now) ? STR_LIT("") : now, why);
+    }
+    topic_alter_put(command, in->name, in->value);
+    return label_require(state->schema_version, in->name, why);
+}
+
+/* Whether the config is stored, but is not one that clients can set. */
+static bool topic_alter_is_reserved(struct str name)
+{
+    return str_eq(name, STR_LIT(TOPIC_MIRROR)) || label_is(name);
+}
+
 /* The configs that the spec names, and those that it resets because it replaces
  * all. */
 static enum err topic_alter_configs(const struct topic_alter *alter,
@@ -207,9 +231,11 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
         }
         value = topic_show_plugins(topic, in->name, arena);
         if (!str_is_null(value)) {
-            err = topic_alter_plugins(topic, in, value, why);
+            err = topic_alter_read_only(topic, in, value, why);
         } else if (str_eq(in->name, STR_LIT(TOPIC_MIRROR))) {
             err = topic_alter_mirror(topic, in, command, why);
+        } else if (label_is(in->name)) {
+            err = topic_alter_label(state, topic, in, command, why);
         } else {
             err = topic_alter_value(topic, in, &how, &value, why);
             topic_alter_put(command, in->name, value);
@@ -221,7 +247,7 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
                                              .configs_count = named};
 
         if (topic_alter_find(&so_far, topic->overrides[i].name) == NULL &&
-            !str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR))) {
+            !topic_alter_is_reserved(topic->overrides[i].name)) {
             topic_alter_put(command, topic->overrides[i].name, STR_NULL);
         }
     }
@@ -253,7 +279,7 @@ static enum err topic_alter_settle(const struct state *state,
     for (int32_t i = 0; i < command->configs_count; i++) {
         const struct command_alter_topic_config *c = &command->configs[i];
 
-        if (!str_is_null(c->value) && !str_eq(c->name, STR_LIT(TOPIC_MIRROR))) {
+        if (!str_is_null(c->value) && !topic_alter_is_reserved(c->name)) {
             must(topic_config_set(&settings, c->name, c->value, NULL) ==
                  ERR_NONE);
         }

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/must.h"
 #include "cluster/controller/plugin_attach_core.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "metadata/model/defaults_core.h"
@@ -194,6 +195,19 @@ static void topic_create_put_config(struct command_create_topic *command,
         (struct command_create_topic_config){.name = name, .value = value};
 }
 
+/* Whether the config is one that only this kind of creator may set. An
+ * automatic creation takes its configs from the topic's declaration. */
+static bool topic_create_is_own(const struct topic_create_spec *spec,
+                                struct str name)
+{
+    if (label_is(name)) {
+        return strcmp(spec->source, "config.lua") == 0 ||
+               strcmp(spec->source, "auto") == 0;
+    }
+    return str_eq(name, STR_LIT(TOPIC_MIRROR)) &&
+           mirror_of_source(str_of(spec->source)).len > 0;
+}
+
 /* Checks each config by itself, and takes over those that were given: a default
  * is never stored, so that it can follow the cluster. */
 static enum err topic_create_configs(struct topic_create *create,
@@ -219,15 +233,18 @@ static enum err topic_create_configs(struct topic_create *create,
         const struct topic_override *config = &spec->configs[i];
         struct str value = config->value;
         enum err err =
-            str_eq(config->name, STR_LIT(TOPIC_MIRROR)) &&
-                    mirror_of_source(str_of(spec->source)).len > 0
+            topic_create_is_own(spec, config->name)
                 ? ERR_NONE
                 : topic_config_admit(&how, config->name, &value, why);
 
         if (err != ERR_NONE) {
             return err;
         }
-        topic_create_put_config(command, config->name, value);
+        /* Below their level, a broker creates its topics without labels. */
+        if (label_require(state->schema_version, config->name, NULL) ==
+            ERR_NONE) {
+            topic_create_put_config(command, config->name, value);
+        }
     }
     return ERR_NONE;
 }
@@ -240,7 +257,7 @@ static enum err topic_create_settle(struct topic_create *create,
 {
     create->settings = state->topics.defaults;
     for (int32_t i = 0; i < command->configs_count; i++) {
-        must(str_eq(command->configs[i].name, STR_LIT(TOPIC_MIRROR)) ||
+        must(topic_create_is_own(create->spec, command->configs[i].name) ||
              topic_config_set(&create->settings, command->configs[i].name,
                               command->configs[i].value, NULL) == ERR_NONE);
     }

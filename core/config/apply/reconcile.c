@@ -696,7 +696,7 @@ void reconcile_start(const struct reconcile_options *options)
         reconcile->result.awaited_level = STATE_SCHEMA_OF_FEATURES;
     }
     if (options->occasion != RECONCILE_AUTO_CREATE) {
-        reconcile_log_narrow(options->settings, level);
+        reconcile_log_topic_levels(options->settings, level);
     }
     reconcile_find_missing(reconcile, reconcile_round);
 }

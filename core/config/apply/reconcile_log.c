@@ -173,7 +173,7 @@ void reconcile_log_level(const struct settings *settings, const char *subject,
     }
 }
 
-void reconcile_log_narrow(const struct settings *settings, int level)
+void reconcile_log_topic_levels(const struct settings *settings, int level)
 {
     struct why why;
 
@@ -188,6 +188,13 @@ void reconcile_log_narrow(const struct settings *settings, int level)
                   "topic \"%s\": %s; its partitioner runs without that setting "
                   "until you run `tidemark apply` afterwards",
                   topic->name, why.text);
+        }
+        if (!topic->absent && settings_require_labels(topic, level, &why)) {
+            trace(
+                TRACE_WARN,
+                "topic \"%s\": %s; it has no owner, description or protection "
+                "until you run `tidemark apply` afterwards",
+                topic->name, why.text);
         }
     }
 }

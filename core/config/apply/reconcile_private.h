@@ -100,8 +100,8 @@ void reconcile_log_warnings(const struct plan_item *item);
 /* Warns that a table such as "views" waits for a higher feature level. */
 void reconcile_log_level(const struct settings *settings, const char *subject,
                          int needed, int level);
-/* Warns of each declared `narrow` that this feature level cannot store. */
-void reconcile_log_narrow(const struct settings *settings, int level);
+/* Warns of each declared `narrow` and label that this level cannot store. */
+void reconcile_log_topic_levels(const struct settings *settings, int level);
 /* Ends these warnings with the remedy. */
 void reconcile_log_remedy(const struct settings *settings, size_t lines);
 /* The name of the config in messages. */

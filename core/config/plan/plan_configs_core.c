@@ -4,6 +4,7 @@
  * "compact,delete" does not matter. */
 #include "config/plan/plan_private.h"
 
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 
 /* The value as Kafka writes it. One that this version does not know is what it
@@ -27,6 +28,9 @@ static struct str plan_config_initial(struct plan_work *work,
                                       struct topic_settings defaults,
                                       int32_t replicas, struct str name)
 {
+    if (label_is(name)) {
+        return str_of(str_eq(name, STR_LIT(LABEL_PROTECT)) ? "false" : "");
+    }
     topic_settings_settle(&defaults, replicas);
     return topic_config_text(topic_config_find(name), &defaults, work->arena);
 }
@@ -251,6 +255,17 @@ static enum err plan_check_order(const struct plan_work *work,
                    STR_ARG(names[false]), STR_ARG(names[true]));
 }
 
+/* Refuses labels below their feature level. A broker only warns of them. */
+static enum err plan_check_level(const struct plan_work *work,
+                                 const struct settings_topic *wanted,
+                                 struct why *why)
+{
+    return work->input->is_for_broker
+               ? ERR_NONE
+               : settings_require_labels(
+                     wanted, work->input->state->schema_version, why);
+}
+
 bool plan_compare_configs(struct plan_work *work,
                           const struct settings_topic *wanted,
                           const struct topic *topic,
@@ -269,6 +284,7 @@ bool plan_compare_configs(struct plan_work *work,
     }
     if ((topic == NULL || count > 0) &&
         (plan_settle(work, wanted, topic, after, &why) ||
+         plan_check_level(work, wanted, &why) ||
          plan_check_order(work, configs, count, &why))) {
         plan_add_topic(work, PLAN_ERROR, wanted, topic, "config")->why =
             arena_printf(work->arena, "%s", why.text);

@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 
 #include <inttypes.h>
@@ -271,6 +272,25 @@ static void plan_note_copy(struct plan_work *work, const struct topic *topic,
     }
 }
 
+/* The stored protection counts, so one apply cannot both lift it and delete. */
+static void plan_delete(struct plan_work *work,
+                        const struct settings_topic *wanted,
+                        const struct topic *topic)
+{
+    if (topic_is_protected(topic)) {
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, NULL)->why = STR_LIT(
+            "the topic is protected: first apply protect = false "
+            "without state = \"absent\", then delete it with a second apply");
+    } else if (settings_find_config(&wanted->configs, STR_LIT(LABEL_PROTECT)) !=
+               NULL) {
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, NULL)->why =
+            STR_LIT("protect = true contradicts state = \"absent\": remove one "
+                    "of them");
+    } else {
+        plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
+    }
+}
+
 static void plan_compare_topic(struct plan_work *work,
                                const struct settings_topic *wanted)
 {
@@ -301,7 +321,7 @@ static void plan_compare_topic(struct plan_work *work,
         plan_compare_serializers(work, wanted, NULL);
         plan_compare_plugin(work, wanted, NULL, &work->defaults);
     } else if (wanted->absent) {
-        plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
+        plan_delete(work, wanted, topic);
     } else {
         int32_t companions = plan_count_companions(
             work, wanted, topic,

@@ -6,6 +6,7 @@
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/label_core.h"
 
 enum { STRICT_KEY_BYTES = 512 };
 
@@ -25,7 +26,7 @@ static struct str strict_key(struct str topic, struct str name,
 }
 
 /* Notes the topic's configs that the file lacks, and makes room to reset them.
- */
+ * Labels always come from a file, but a missing line lifts no protection. */
 static void strict_note_configs(struct strict *strict,
                                 struct settings_topic *wanted,
                                 const struct topic *topic)
@@ -43,10 +44,15 @@ static void strict_note_configs(struct strict *strict,
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         struct str name = topic->overrides[i].name;
 
-        if (topic_config_find(name) != NULL &&
-            !settings_mentions_config(wanted, name)) {
+        if (settings_mentions_config(wanted, name)) {
+            continue;
+        }
+        if (topic_config_find(name) != NULL) {
             (void)map_put(&strict->undeclared,
                           strict_key(topic->name, name, key), wanted);
+        } else if (label_is(name) && !str_eq(name, STR_LIT(LABEL_PROTECT))) {
+            room[resets->count++].name =
+                arena_str(&strict->settings->arena, name).ptr;
         }
     }
 }

@@ -5,6 +5,7 @@
 #include "base/units.h"
 #include "config/plan/plan_private.h"
 #include "io/loop/file.h"
+#include "metadata/model/label_core.h"
 #include "plugin/lua/value.h"
 #include "plugin/view/view_describe.h"
 #include "config/plan/plan_warnings.h"
@@ -130,6 +131,11 @@ static struct str plan_value_text(struct str name, struct str value,
     static const char *const ends[] = {".ms", ".bytes"};
     int64_t number;
 
+    if (label_is(name) && !str_eq(name, STR_LIT(LABEL_PROTECT))) {
+        return value.len == 0 ? STR_LIT("none")
+                              : arena_printf(arena, "\"%s\"",
+                                             value_escape(arena, value).ptr);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
         struct str end = str_of(ends[i]);
         const char *text;
@@ -146,6 +152,17 @@ static struct str plan_value_text(struct str name, struct str value,
     return value.len == 0 ? STR_LIT("\"\"") : value_escape(arena, value);
 }
 
+/* How to remove a value that the file does not mention. */
+static const char *plan_removal_text(struct str name)
+{
+    if (str_eq(name, STR_LIT(LABEL_PROTECT))) {
+        return "false";
+    }
+    return label_is(name)
+               ? "false (strict = true removes it with its line)"
+               : "\"default\" (strict = true removes it with its line)";
+}
+
 static void plan_tell_configs(const struct plan_teller *to)
 {
     struct arena *arena = to->arena;
@@ -153,7 +170,8 @@ static void plan_tell_configs(const struct plan_teller *to)
     for (size_t i = 0; i < to->item->configs_count; i++) {
         const struct plan_config *c = &to->item->configs[i];
         bool is_default = str_is_null(c->from);
-        struct str name = value_escape(arena, c->name);
+        bool has_default = !label_is(c->name);
+        struct str name = value_escape(arena, label_key(c->name));
         struct str from =
             plan_value_text(c->name, is_default ? c->initial : c->from, arena);
 
@@ -162,17 +180,18 @@ static void plan_tell_configs(const struct plan_teller *to)
                 to, '?',
                 arena_printf(arena,
                              "%.*s %.*s: not in the file, unmanaged; to remove "
-                             "it, write \"default\" (strict = true removes it "
-                             "with its line)",
-                             STR_ARG(name), STR_ARG(from)));
+                             "it, write %s",
+                             STR_ARG(name), STR_ARG(from),
+                             plan_removal_text(c->name)));
             continue;
         }
         plan_say(to, '~',
                  arena_printf(
                      arena, "%.*s %.*s%s -> %.*s%s%.*s", STR_ARG(name),
-                     STR_ARG(from), is_default ? " by default" : "",
+                     STR_ARG(from),
+                     is_default && has_default ? " by default" : "",
                      STR_ARG(plan_value_text(c->name, c->to, arena)),
-                     c->is_reset ? " by default" : "",
+                     c->is_reset && has_default ? " by default" : "",
                      STR_ARG(plan_origin_text(to->item, c->origin, arena))));
     }
 }
@@ -209,9 +228,9 @@ static void plan_tell_create(const struct plan_teller *to)
         struct str name = str_of(configs->items[i].name);
         struct str value = str_of(configs->items[i].value);
 
-        text =
-            arena_printf(arena, "%.*s, %.*s %.*s", STR_ARG(text), STR_ARG(name),
-                         STR_ARG(plan_value_text(name, value, arena)));
+        text = arena_printf(arena, "%.*s, %.*s %.*s", STR_ARG(text),
+                            STR_ARG(label_key(name)),
+                            STR_ARG(plan_value_text(name, value, arena)));
     }
     plan_say(to, '+', text);
 }

@@ -138,12 +138,12 @@ struct settings_skipped {
 /* This struct and the next two begin with the name, for settings_sort(). */
 struct settings_topic {
     const char *name;
-    const char *file;           /* that declares it; NULL: a --set does */
-    int line;                   /* of the file; 0: unknown */
-    int32_t partitions;         /* -1: defaults.partitions */
-    int16_t replication_factor; /* -1: defaults.replication_factor */
-    struct settings_configs configs;
-    struct settings_configs resets; /* configs that are set to "default" */
+    const char *file;                /* that declares it; NULL: a --set does */
+    int line;                        /* of the file; 0: unknown */
+    int32_t partitions;              /* -1: defaults.partitions */
+    int16_t replication_factor;      /* -1: defaults.replication_factor */
+    struct settings_configs configs; /* then its labels: see label_core.h */
+    struct settings_configs resets;  /* "default" configs, and false labels */
     const struct settings_plugin *partitioner; /* NULL: it stays as it is */
     /* shadow_partitioner; NULL: likewise. Beside a declared partitioner it is
      * never NULL, but may lack a plugin. */
@@ -513,6 +513,9 @@ settings_find_config(const struct settings_configs *configs, struct str name);
 /* Whether the topic declares a value for the config, or "default". */
 bool settings_mentions_config(const struct settings_topic *topic,
                               struct str name);
+/* Errors: ERR_UNSUPPORTED_VERSION (it has labels, and the level is too low). */
+MUST_USE enum err settings_require_labels(const struct settings_topic *topic,
+                                          int32_t level, struct why *why);
 
 /* What topics get that do not say otherwise. */
 struct topic_settings settings_topic_defaults(const struct settings *settings);

@@ -7,6 +7,7 @@
 
 #include "base/must.h"
 #include "base/units.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/topic_config_core.h"
 
 #include <inttypes.h>
@@ -257,7 +258,8 @@ static void settings_set_configs(struct topic_settings *out,
                                  const struct settings_configs *configs)
 {
     for (size_t i = 0; i < configs->count; i++) {
-        must(topic_config_set(out, str_of(configs->items[i].name),
+        must(label_is(str_of(configs->items[i].name)) ||
+             topic_config_set(out, str_of(configs->items[i].name),
                               str_of(configs->items[i].value),
                               NULL) == ERR_NONE);
     }

@@ -1,6 +1,7 @@
 /* settings_find_core.c - finds a declared topic, view or pipeline by name. */
 #include "config/settings/settings.h"
 
+#include "metadata/model/label_core.h"
 #include "metadata/model/pipeline_core.h"
 
 #include <assert.h>
@@ -93,4 +94,15 @@ bool settings_mentions_config(const struct settings_topic *topic,
 {
     return settings_find_config(&topic->configs, name) != NULL ||
            settings_find_config(&topic->resets, name) != NULL;
+}
+
+enum err settings_require_labels(const struct settings_topic *topic,
+                                 int32_t level, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; !err && i < topic->configs.count; i++) {
+        err = label_require(level, str_of(topic->configs.items[i].name), why);
+    }
+    return err;
 }

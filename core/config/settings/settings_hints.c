@@ -23,6 +23,14 @@ static const struct hint hints_of_fields[] = {
     {"partitioncount", "partitions"},
     {"partitionscount", "partitions"},
     {"shards", "partitions"},
+    {"owner", "owner"},
+    {"team", "owner"},
+    {"tidemarkowner", "owner"},
+    {"description", "description"},
+    {"tidemarkdescription", "description"},
+    {"protect", "protect"},
+    {"preventdestroy", "protect"},
+    {"tidemarkprotect", "protect"},
 };
 
 static const struct hint hints_of_configs[] = {

@@ -66,6 +66,9 @@ enum {
     TOPIC_SHADOW_PARTITIONER,
     TOPIC_SERIALIZERS,
     TOPIC_DEAD_LETTER,
+    TOPIC_OWNER, /* these three: in the order of label_names */
+    TOPIC_DESCRIPTION,
+    TOPIC_PROTECT,
     TOPIC_FIELDS,
     VIEW_FIELDS = 7,
     PARTITIONER_MODE = 0,
@@ -206,6 +209,7 @@ struct topic_given {
     struct setting_given fields[TOPIC_FIELDS];
     struct setting_config_given *configs; /* newest first */
     int32_t state;                        /* parsed: 0 present, 1 absent */
+    bool protect;
     struct topic_given *next;
 };
 
@@ -460,6 +464,11 @@ uint32_t settings_default_mechanisms(const struct settings *settings,
 /* settings_listeners.c, settings_topics.c */
 void settings_check_listeners(struct settings_work *work);
 void settings_check_topics(struct settings_work *work);
+
+/* settings_labels.c; after the topic's configs and resets. */
+void settings_check_labels(struct settings_work *work,
+                           const struct topic_given *topic,
+                           struct settings_topic *out);
 
 /* settings_views.c; after the topics. */
 void settings_check_views(struct settings_work *work);

@@ -538,6 +538,23 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
                   "broker creates and grows that topic if this is set, or if a "
                   "serializer has on_error = \"dead_letter\" or calls "
                   "tm.dead_letter. It never deletes it."},
+    [TOPIC_OWNER] =
+        {.path = "owner",
+         .type = SETTING_TEXT,
+         .max = 255,
+         .example = "checkout",
+         .about = "The team that is responsible for the topic, in up to 255 "
+                  "bytes. It grants no rights. false: none."},
+    [TOPIC_DESCRIPTION] =
+        {.path = "description",
+         .type = SETTING_TEXT,
+         .max = 4096,
+         .example = "One record for each order",
+         .about = "What the topic holds, in up to 4096 bytes. false: none."},
+    [TOPIC_PROTECT] = ENTRY(
+        "protect", FLAG, struct topic_given, protect, NULL, 0, 1, NULL, "true",
+        "true: nobody can delete the topic until an apply has set false. "
+        "Without this line, the topic stays as it is."),
 };
 
 /* Only for the list of settings: view/view_take.c checks them. */

@@ -52,6 +52,7 @@ static void topic_check(struct settings_work *work, struct topic_given *given,
     settings_store_configs(work, given->configs, &out->configs);
     out->has_months = settings_find_months(given->configs) != NULL;
     settings_store_resets(work, given->configs, &out->resets);
+    settings_check_labels(work, given, out);
     settings_check_partitioners(work, given, out);
     settings_check_serializers(work, given, out);
 }

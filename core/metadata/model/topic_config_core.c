@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "metadata/model/feature_core.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "wire/throttle_config_core.h"
@@ -290,6 +291,12 @@ static enum err topic_config_unknown(struct str name, struct why *why)
                        TOPIC_MIRROR
                        " cannot be changed: use `mirrors` in "
                        "config.lua, and `tidemark mirror promote`");
+    }
+    if (label_is(name)) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "%.*s cannot be set by clients: set %.*s for the topic "
+                       "in config.lua, then run `tidemark apply`",
+                       STR_ARG(name), STR_ARG(label_key(name)));
     }
     for (size_t i = 0; i < ARRAY_COUNT(configs); i++) {
         unsigned distance = str_distance(name, str_of(configs[i].name), best);

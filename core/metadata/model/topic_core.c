@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "metadata/model/brokers_core.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "base/fingerprint.h"
 
@@ -274,6 +275,11 @@ struct str topic_find_override(const struct topic *topic, struct str name)
         }
     }
     return STR_NULL;
+}
+
+bool topic_is_protected(const struct topic *topic)
+{
+    return !str_is_null(topic_find_override(topic, STR_LIT(LABEL_PROTECT)));
 }
 
 struct str topic_show_plugins(const struct topic *topic, struct str name,

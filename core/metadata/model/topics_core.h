@@ -83,7 +83,7 @@ size_t topics_views_of(const struct topics *topics, const struct topic *topic,
 MUST_USE enum err topics_check_view(const struct topics *topics,
                                     struct str name, struct str from,
                                     struct why *why);
-/* Errors: ERR_POLICY_VIOLATION (the topic has views). */
+/* Errors: ERR_POLICY_VIOLATION (the topic is protected, or has views). */
 MUST_USE enum err topics_check_deletion(const struct topics *topics,
                                         const struct topic *topic,
                                         struct why *why);

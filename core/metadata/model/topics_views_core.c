@@ -2,6 +2,8 @@
  * may be created or its topic deleted. A part of topics_core.c. */
 #include "metadata/model/topics_private.h"
 
+#include "metadata/model/label_core.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,6 +106,9 @@ enum err topics_check_deletion(const struct topics *topics,
                        : topics_views_of(topics, topic, &arena, &views);
 
     arena_reset(&arena);
+    if (topic_is_protected(topic)) {
+        return why_set(why, ERR_POLICY_VIOLATION, LABEL_PROTECTED);
+    }
     if (count == 0) {
         return ERR_NONE;
     }

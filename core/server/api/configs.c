@@ -1,6 +1,7 @@
 /* configs.c - builds the entries of DescribeConfigs. */
 #include "server/api/configs.h"
 
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "server/api/authorize.h"
 #include "metadata/model/defaults_core.h"
@@ -433,6 +434,7 @@ int32_t configs_show_topic(const struct api *api,
 {
     size_t most = topic_config_count() + (size_t)topic->overrides_count +
                   ARRAY_COUNT(topic->extras);
+    bool is_view = topic->topic != NULL && topic_is_view(topic->topic);
     int32_t count = 0;
 
     *out = arena_array(arena, most, sizeof(**out));
@@ -447,7 +449,11 @@ int32_t configs_show_topic(const struct api *api,
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         struct str name = topic->overrides[i].name;
 
-        if (str_eq(name, STR_LIT(TOPIC_MIRROR)) && configs_wants(ask, name)) {
+        if (is_view && label_is(name)) {
+            continue; /* it describes the view's source */
+        }
+        if ((str_eq(name, STR_LIT(TOPIC_MIRROR)) || label_is(name)) &&
+            configs_wants(ask, name)) {
             configs_show_extra(&topic->overrides[i], &(*out)[count++]);
         } else if (topic_config_find(name) == NULL &&
                    configs_wants(ask, name)) {

@@ -2,6 +2,7 @@
 #include "tools/plan/export.h"
 
 #include "base/wildcard.h"
+#include "metadata/model/label_core.h"
 #include <stdlib.h>
 
 static double export_read_ratio(struct str text, struct arena *arena)
@@ -33,6 +34,19 @@ struct export_config export_config_of(struct str name, struct str value,
         }
     }
     return config;
+}
+
+bool export_take_label(struct export_topic *topic, struct str name,
+                       struct str value, struct arena *arena)
+{
+    if (str_eq(name, STR_LIT(LABEL_OWNER))) {
+        topic->owner = arena_str(arena, value);
+    } else if (str_eq(name, STR_LIT(LABEL_DESCRIPTION))) {
+        topic->description = arena_str(arena, value);
+    } else if (str_eq(name, STR_LIT(LABEL_PROTECT))) {
+        topic->is_protected = true;
+    }
+    return label_is(name);
 }
 
 static bool export_matches(const char *pattern, struct str topic)

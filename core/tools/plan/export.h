@@ -28,6 +28,9 @@ struct export_topic {
     int32_t replicas;     /* 0: likewise, or they differ between partitions */
     bool follows_cluster; /* nobody has chosen the number of replicas */
     struct export_configs configs;
+    struct str owner;       /* null: none */
+    struct str description; /* likewise */
+    bool is_protected;
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */
     const struct lineup *serializers;     /* or a pipeline; NULL: none */
@@ -109,6 +112,9 @@ void export_write_subjects(const struct export *export, bool is_json,
  */
 struct export_config export_config_of(struct str name, struct str value,
                                       struct arena *arena);
+/* For the readers: keeps a copy of the config if it is a label, and says so. */
+bool export_take_label(struct export_topic *topic, struct str name,
+                       struct str value, struct arena *arena);
 /* For the readers: whether the patterns select the topic. */
 bool export_selects(const struct export *export, struct str topic);
 /* For the readers: sorts topics and configs. */

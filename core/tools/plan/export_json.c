@@ -74,6 +74,9 @@ static void json_topic(FILE *out, const struct export_topic *topic)
                    JSON_IF(topic->replicas > 0,
                            JSON_NUMBER("replication_factor", topic->replicas)));
 
+    JSON_ADD(&row, JSON_OPTIONAL(JSON_TEXT("owner", topic->owner)),
+             JSON_OPTIONAL(JSON_TEXT("description", topic->description)),
+             JSON_IF(topic->is_protected, JSON_BOOL("protect", true)));
     json_configs(&row, &topic->configs, true);
     json_configs(&row, &topic->configs, false);
     json_plugin(&row, "partitioner", topic->partitioner);

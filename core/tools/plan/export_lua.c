@@ -174,6 +174,17 @@ static void file_write_size(struct file_writer *w,
     fputs(after, w->out);
 }
 
+/* text: null writes nothing. */
+static void file_write_label(struct file_writer *w, const char *key,
+                             struct str text)
+{
+    if (!str_is_null(text)) {
+        fprintf(w->out, "    %s = ", key);
+        literal_text(w->out, text);
+        fputs(",\n", w->out);
+    }
+}
+
 static void file_write_topic(struct file_writer *w,
                              const struct export_topic *topic)
 {
@@ -181,7 +192,9 @@ static void file_write_topic(struct file_writer *w,
     literal_key(w->out, topic->name);
     if (topic->replicas > 0 && topic->configs.count == 0 &&
         topic->partitioner == NULL && topic->shadow == NULL &&
-        topic->serializers == NULL && topic->unread.len == 0) {
+        topic->serializers == NULL && topic->unread.len == 0 &&
+        topic->owner.len == 0 && topic->description.len == 0 &&
+        !topic->is_protected) {
         file_write_size(w, topic, "{ ", " },\n");
         return;
     }
@@ -192,6 +205,11 @@ static void file_write_topic(struct file_writer *w,
         fprintf(w->out,
                 "    partitions = %d, -- with different numbers of replicas\n",
                 (int)topic->partitions);
+    }
+    file_write_label(w, "owner", topic->owner);
+    file_write_label(w, "description", topic->description);
+    if (topic->is_protected) {
+        fputs("    protect = true,\n", w->out);
     }
     if (topic->configs.count > 0) {
         fputs("    config = {\n", w->out);

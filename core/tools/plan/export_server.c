@@ -118,6 +118,9 @@ server_take_configs(struct export *export, struct export_topic *topic,
             &result->configs[i];
         const struct topic_config *known = topic_config_find(told->name);
 
+        if (export_take_label(topic, told->name, told->value, &export->arena)) {
+            continue;
+        }
         if (str_eq(told->name, CONFIGS_VIEW)) {
             topic->view = STR_LIT("");
         } else if (known != NULL &&

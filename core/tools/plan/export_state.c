@@ -85,7 +85,9 @@ static void export_take_topic(struct export *export, const struct map *queued,
         arena_array(&export->arena, (size_t)topic->overrides_count,
                     sizeof(out->configs.items[0]));
     for (int32_t i = 0; i < topic->overrides_count; i++) {
-        if (str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR))) {
+        if (str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR)) ||
+            export_take_label(out, topic->overrides[i].name,
+                              topic->overrides[i].value, &export->arena)) {
             continue;
         }
         out->configs.items[out->configs.count++] =

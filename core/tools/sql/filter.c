@@ -4,6 +4,7 @@
 #include "metadata/model/attachment_core.h"
 #include "base/mem.h"
 #include "coordinator/consumer/embedded_core.h"
+#include "metadata/model/label_core.h"
 #include "tools/sql/table_rules.h"
 
 #include <sqlite3.h>
@@ -102,6 +103,7 @@ struct filter_column {
     struct str name;   /* as row_names_take() knows it */
     bool is_resource;  /* row_names_take() needs it */
     bool names_change; /* config_history.name */
+    bool names_config; /* topic_configs.name */
     int view_of;       /* the column with a view's source, if this column tells
                           about that source; otherwise -1 */
 };
@@ -119,9 +121,9 @@ struct filter_table {
 static void filter_find_columns(struct filter_table *table, struct arena *arena)
 {
     bool is_history = strcmp(table->rule->table, "config_history") == 0;
+    bool is_configs = strcmp(table->rule->table, "topic_configs") == 0;
 
-    table->has_configs = is_history ||
-                         strcmp(table->rule->table, "topic_configs") == 0 ||
+    table->has_configs = is_history || is_configs ||
                          strcmp(table->rule->table, "group_configs") == 0;
     table->count = sqlite3_column_count(table->row);
     table->columns =
@@ -136,6 +138,7 @@ static void filter_find_columns(struct filter_table *table, struct arena *arena)
             is_name && table->rule->name_is_topic ? STR_LIT("topic") : name;
         column->is_resource = row_names_need(column->name);
         column->names_change = is_name && is_history;
+        column->names_config = is_name && is_configs;
         column->view_of = str_eq(name, STR_LIT("view_of")) ? i : -1;
         if (str_eq(name, STR_LIT("view_definition"))) {
             column->view_of = i - 1; /* it follows view_of */
@@ -169,12 +172,14 @@ static bool filter_shows_row(const struct filter *filter,
                              const struct filter_table *table)
 {
     struct row_names names = {0};
+    bool is_label = false; /* it needs only the right to describe the topic */
 
     for (int i = 0; i < table->count; i++) {
         const struct filter_column *column = &table->columns[i];
-        int type = column->is_resource || column->names_change
-                       ? sqlite3_column_type(table->row, i)
-                       : SQLITE_NULL;
+        int type =
+            column->is_resource || column->names_change || column->names_config
+                ? sqlite3_column_type(table->row, i)
+                : SQLITE_NULL;
 
         if (type != SQLITE_TEXT && type != SQLITE_BLOB) {
             continue;
@@ -183,9 +188,11 @@ static bool filter_shows_row(const struct filter *filter,
             filter_is_plugin_change(filter_bytes(table->row, i))) {
             return false;
         }
+        is_label |=
+            column->names_config && label_is(filter_bytes(table->row, i));
         row_names_take(&names, column->name, filter_bytes(table->row, i));
     }
-    if (table->has_configs && !filter->viewer->may_alter_cluster &&
+    if (table->has_configs && !is_label && !filter->viewer->may_alter_cluster &&
         !filter->viewer->may_describe_configs(
             filter->viewer->arg,
             str_is_null(names.group_id) ? ACL_TOPIC : ACL_GROUP,

@@ -7,6 +7,7 @@
 #include "base/jsontree.h"
 #include "base/jsonwrite.h"
 #include "base/units.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
@@ -114,6 +115,18 @@ static void describe_json_views(struct json *row, const struct describe *d,
     jsonwrite_end(&views);
 }
 
+/* The members "owner", "description" and "protect", if the topic has them. */
+static void describe_json_labels(struct json *row, const struct describe *d)
+{
+    struct str owner = configs_value(&d->configs, STR_LIT(LABEL_OWNER));
+    struct str about = configs_value(&d->configs, STR_LIT(LABEL_DESCRIPTION));
+    struct str protect = configs_value(&d->configs, STR_LIT(LABEL_PROTECT));
+
+    JSON_ADD(row, JSON_OPTIONAL(JSON_TEXT("owner", owner)),
+             JSON_OPTIONAL(JSON_TEXT("description", about)),
+             JSON_IF(protect.len > 0, JSON_BOOL("protect", true)));
+}
+
 /* The first lines for people. */
 static void describe_title(const struct describe *d)
 {
@@ -126,6 +139,16 @@ static void describe_title(const struct describe *d)
            str_is_null(d->view)
                ? ""
                : "; configs and partitions are those of its source");
+    for (size_t i = 0; i < LABEL_COUNT; i++) {
+        struct str name = str_of(label_names[i]);
+        struct str value = configs_value(&d->configs, name);
+
+        if (value.len > 0) {
+            printf("  %.*s = ", STR_ARG(label_key(name)));
+            print_field(stdout, value);
+            fputc('\n', stdout);
+        }
+    }
     if (mirror_is_read_only(d->mirror.state)) {
         printf("  mirror = %.*s (%s, read-only)\n", STR_ARG(d->mirror.name),
                mirror_state_name(d->mirror.state));
@@ -146,6 +169,7 @@ static void describe_json(const struct describe *d, struct arena *arena)
 
     JSON_ADD(&row, JSON_IF(mirror_is_read_only(d->mirror.state),
                            JSON_TEXT("mirror", d->mirror.name)));
+    describe_json_labels(&row, d);
     describe_json_views(&row, d, arena);
     describe_json_configs(&row, "configs", &d->configs, CONFIGS_SOURCE_TOPIC);
     describe_json_configs(&row, "broker_configs", &d->configs,
@@ -299,7 +323,8 @@ int topic_verb_describe(const struct args *args)
 static const char *
 describe_source_name(const struct describe_configs_response_resource *config)
 {
-    switch (describe_source(config)) {
+    switch (label_is(config->name) ? CONFIGS_SOURCE_TOPIC
+                                   : describe_source(config)) {
     case CONFIGS_SOURCE_TOPIC:
         return "topic";
     case CONFIGS_SOURCE_DEFAULT:

@@ -6,6 +6,7 @@
  * create and delete give the broker EXCHANGE_TIMEOUT_MS, and wait for its
  * answer twice as long. */
 #include "base/jsonwrite.h"
+#include "metadata/model/label_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
@@ -309,6 +310,11 @@ static enum err topic_verb_preview(struct cli *cli, struct str name)
         return err || args_has(args, "if-present")
                    ? err
                    : client_topic_unknown(cli->client, name, false, &cli->why);
+    }
+    if (configs_ask_one(cli->client, name, STR_LIT(LABEL_PROTECT), args->arena)
+            .len > 0) {
+        return client_topic_error(ERR_POLICY_VIOLATION, name,
+                                  STR_LIT(LABEL_PROTECTED), &cli->why);
     }
     views = configs_ask_one(cli->client, name, CONFIGS_VIEWS, args->arena);
     if (views.len > 0) {

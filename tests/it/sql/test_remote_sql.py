@@ -25,11 +25,12 @@ pytestmark = pytest.mark.ours
 
 CONFIG = """
 topics = {
-  orders = { partitions = 2, config = { ["retention.ms"] = 1000000000 } },
+  orders = { partitions = 2, owner = "checkout",
+             config = { ["retention.ms"] = 1000000000 } },
   ["orders.masked"] = { serializers = {
     { "redact", mask = { "email" }, on = "fetch",
       except = { "Role:support" } } } },
-  wages = { config = { ["retention.ms"] = 1000000000 },
+  wages = { owner = "wages-team", config = { ["retention.ms"] = 1000000000 },
              serializers = { { "redact", mask = { "email" } } } },
 }
 """
@@ -164,11 +165,14 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
         "(select count(*) from main.topics where name glob '*wages*') as e"
     ) == [{"a": None, "b": None, "c": "Empty", "d": '["billing-live"]', "e": 0}]
     history = "select distinct name from topic_history order by 1"
-    configs = "select topic, name from topic_configs"
+    configs = "select topic, name from topic_configs where name glob 'ret*'"
+    assert ann.rows("select topic, team from topic_owners") == [
+        {"topic": "orders", "team": "checkout"}]
     assert ann.rows(history) == [{"name": "topic"}] and not ann.rows(configs)
     shop.run("acl", "allow", "User:ann", "describe_configs",
              "--topic", "orders")
-    assert ann.rows(history) == [{"name": "retention.ms"}, {"name": "topic"}]
+    assert ann.rows(history) == [
+        {"name": "retention.ms"}, {"name": "tidemark.owner"}, {"name": "topic"}]
     assert ann.rows(configs) == [{"topic": "orders", "name": "retention.ms"}]
     assert {"name": "serializers"} in shop.users["ops"].rows(history)
     assert ann.rows("pragma database_list")[0]["file"] == ""

@@ -5,11 +5,13 @@ import { addPartitions, deleteTopic, placeOf, trimTopic } from "./topic-actions.
 /** @typedef {import("../ui.js").Row} Row */
 /**
  * @typedef {Row & {name: string, partitions: number, views: Row[], hasDeadLetters: boolean, declared?: Row}} Topic
- * A row of `topics`. `declared` is the row of live.declared. `pipeline` names the pipeline whose state or dead letters it holds.
+ * A row of `topics`, with `team`, `description` and `protect`. `declared` is the row of live.declared.
+ * `pipeline` names the pipeline whose state or dead letters it holds.
  */
 
 /** The heading rarely changes, and each action refreshes it. */
 const EVERY_MS = 10_000;
+const PROTECTED = "The topic is protected. To delete it, first set protect = false in config.lua, and run tidemark apply.";
 
 /** @param {string} name */
 export const isInternal = (name) => name.startsWith("__lanes.");
@@ -19,7 +21,10 @@ export const isInternal = (name) => name.startsWith("__lanes.");
  * @param {string} name @param {AbortSignal} [signal] @returns {Promise<Topic | null>}
  */
 export async function loadTopic(name, signal) {
-  const rows = await query(sql`select * from topics order by name`, { signal, onlyTopic: name });
+  /** @param {string} key */
+  const label = (key) => sql`(select value from topic_configs where topic = t.name and name = ${`tidemark.${key}`})`;
+  const rows = await query(sql`select *, ${label("owner")} as team, ${label("description")} as description, ${label("protect")} as protect
+    from topics t order by name`, { signal, onlyTopic: name });
   const row = rows.find((other) => other.name === name);
   if (!row) return null;
   const [declared] = await call("live.declared", { topic: name }, { signal });
@@ -56,7 +61,7 @@ function tabsOf(name, active, hasDeadLetters) {
 
 /** @param {Topic} topic */
 function badgesOf(topic) {
-  const { name, declared, view_of, pipeline } = topic;
+  const { name, declared, view_of, pipeline, team, protect } = topic;
   const origin = name.replace(/\.dlq$/, "");
   return [
     kindBadges(topic),
@@ -64,6 +69,8 @@ function badgesOf(topic) {
     pipeline && h("span.muted", "of the pipeline ", link(pipeline, href(["pipelines", pipeline]))),
     !pipeline && origin !== name && h("span.muted", "of ", link(origin, href(["topics", origin, "dead-letters"]))),
     declared && h("span", { title: `Declared in ${placeOf(declared.file, declared.line)}` }, badge("declared")),
+    protect && h("span", { title: PROTECTED }, badge("protected", "info")),
+    team && h("span.muted.clip", { title: team }, `Owner: ${team}`),
   ];
 }
 
@@ -76,7 +83,9 @@ function actionsOf(topic) {
       button("Add partitions", { icon: "plus", changes, denied: lacks("alter", "topic", topic.name), onclick: () => addPartitions(topic) }),
       button("Trim", { icon: "clock", changes, denied: lacksDelete, onclick: () => trimTopic(topic) }),
     ],
-    button("Delete", { icon: "trash", kind: "danger", changes, denied: lacks("delete") && lacksDelete, onclick: () => deleteTopic(topic) }),
+    button("Delete", {
+      icon: "trash", kind: "danger", changes, denied: topic.protect ? PROTECTED : lacks("delete") && lacksDelete, onclick: () => deleteTopic(topic),
+    }),
   ];
 }
 
@@ -95,6 +104,7 @@ const missing = () => card({}, empty({
 export function topicPage(view, active, ...children) {
   const { topic: name } = view.params;
   const badges = h("span.toolbar");
+  const subtitle = h("span.description");
   const actions = h("div.toolbar");
   const head = h("div", tabsOf(name, active, false));
   const content = h("div.stack", children);
@@ -103,6 +113,7 @@ export function topicPage(view, active, ...children) {
     try {
       const topic = await loadTopic(name, signal);
       patch(badges, topic && badgesOf(topic));
+      patch(subtitle, topic?.description);
       patch(actions, topic && actionsOf(topic));
       patch(head, topic ? tabsOf(name, active, topic.hasDeadLetters) : missing());
       content.hidden = !topic;
@@ -113,5 +124,5 @@ export function topicPage(view, active, ...children) {
       content.hidden = true;
     }
   }, EVERY_MS);
-  return page({ title: name, crumbs: [["Topics", href(["topics"])]], badges, actions }, head, content);
+  return page({ title: name, crumbs: [["Topics", href(["topics"])]], subtitle, badges, actions }, head, content);
 }
