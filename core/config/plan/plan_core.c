@@ -357,6 +357,13 @@ static bool plan_is_internal(const struct topics *topics,
             (topic_has_dead_letters(owner) || map_find(queued, name) != NULL));
 }
 
+/* Whether the settings declare the topic, or leave it to a program. */
+static bool plan_is_mentioned(const struct settings *settings, struct str topic)
+{
+    return settings_find_topic(settings, topic) != NULL ||
+           settings_ignores_topic(settings, topic);
+}
+
 /* The partitioners of deleted topics that the settings do not mention. */
 static void plan_find_kept(struct plan_work *work)
 {
@@ -366,7 +373,7 @@ static void plan_find_kept(struct plan_work *work)
     for (size_t at = 0; (kept = topics_next_kept(topics, &at)) != NULL;) {
         const struct attachment *both[] = {kept->partitioner, kept->shadow};
 
-        if (settings_find_topic(work->input->settings, kept->name) != NULL) {
+        if (plan_is_mentioned(work->input->settings, kept->name)) {
             continue;
         }
         for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
@@ -392,7 +399,7 @@ static void plan_find_unmanaged(struct plan_work *work)
 
     while (topics_next(topics, &at, &topic)) {
         if (!plan_is_internal(topics, &queued, topic) &&
-            settings_find_topic(settings, topic->name) == NULL) {
+            !plan_is_mentioned(settings, topic->name)) {
             plan_add_topic(work, PLAN_UNMANAGED, NULL, topic, NULL);
         }
     }
@@ -402,6 +409,8 @@ static void plan_find_unmanaged(struct plan_work *work)
         if (lineup->topic.len > 0 &&
             topics_find(topics, lineup->topic) == NULL &&
             settings_find_topic(settings, lineup->topic) == NULL &&
+            (lineup_is_pipeline(lineup) ||
+             !settings_ignores_topic(settings, lineup->topic)) &&
             settings_find_view(settings, lineup->topic) == NULL &&
             settings_find_pipeline(settings, lineup->topic) == NULL) {
             struct plan_item *item =

@@ -608,7 +608,8 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
             arena,
             "Plan: %.*s.\nWith strict = true, unmanaged items are differences, "
             "but apply leaves them: declare them (`tidemark export` prints "
-            "them), or write \"default\" or state = \"absent\".",
+            "them), or write \"default\" or state = \"absent\". For the topics "
+            "of programs, write unmanaged = { \"PREFIX*\" }.",
             STR_ARG(text));
     }
     if (!plan_has_changes(plan)) {

@@ -61,6 +61,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
             !str_eq(key, STR_LIT("pipelines")) &&
             !str_eq(key, STR_LIT("schemas")) &&
             !str_eq(key, STR_LIT("mirrors")) &&
+            !str_eq(key, STR_LIT("unmanaged")) &&
             !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
             root->table.keys[count] = key;

@@ -362,6 +362,8 @@ struct settings {
 
     struct settings_topic *topics; /* sorted by name */
     size_t topic_count;
+    struct str *unmanaged; /* patterns: see settings_ignores_topic() */
+    size_t unmanaged_count;
     struct settings_view *views; /* likewise */
     size_t view_count;
     struct settings_pipeline *pipelines; /* likewise */
@@ -513,6 +515,8 @@ settings_find_config(const struct settings_configs *configs, struct str name);
 /* Whether the topic declares a value for the config, or "default". */
 bool settings_mentions_config(const struct settings_topic *topic,
                               struct str name);
+/* Whether the name matches `unmanaged`, and is not that of a declared topic. */
+bool settings_ignores_topic(const struct settings *settings, struct str name);
 /* Errors: ERR_UNSUPPORTED_VERSION (it has labels, and the level is too low). */
 MUST_USE enum err settings_require_labels(const struct settings_topic *topic,
                                           int32_t level, struct why *why);

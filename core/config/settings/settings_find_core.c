@@ -1,6 +1,7 @@
 /* settings_find_core.c - finds a declared topic, view or pipeline by name. */
 #include "config/settings/settings.h"
 
+#include "base/wildcard.h"
 #include "metadata/model/label_core.h"
 #include "metadata/model/pipeline_core.h"
 
@@ -62,6 +63,22 @@ bool settings_provides_topic(const struct settings *settings, struct str name)
            (pipeline != NULL && pipeline_owns(pipeline->pipeline, name)) ||
            (owner != NULL && !owner->absent &&
             settings_has_dead_letters(owner));
+}
+
+bool settings_ignores_topic(const struct settings *settings, struct str name)
+{
+    char text[TOPIC_NAME_BYTES_MAX + 1];
+
+    if (settings_find_topic(settings, name) != NULL ||
+        !str_copy(name, text, sizeof(text))) {
+        return false;
+    }
+    for (size_t i = 0; i < settings->unmanaged_count; i++) {
+        if (wildcard_matches(settings->unmanaged[i].ptr, text)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct settings_view *settings_find_view(const struct settings *settings,

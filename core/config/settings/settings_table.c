@@ -98,6 +98,13 @@ const struct setting settings_scalars[] = {
             "then removes a config or a plugin whose line you removed, "
             "`tidemark plan` counts unmanaged items as differences, and some "
             "warnings become errors."),
+    {.path = "unmanaged",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ \"shop-*\" }",
+     .about = "Patterns with `*` and `?` for the topics that programs create. "
+              "`tidemark plan` and `tidemark export` leave these topics out, "
+              "unless the file declares them."},
 
     SETTING("cluster.id", TEXT, cluster.id, "", 0, 64, NULL,
             "q1Sh-9_ISia_zwGINzRvyQ",
@@ -887,7 +894,7 @@ const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
-    "pipelines",   "schemas",   "mirrors",     "history",
+    "pipelines",   "schemas",   "mirrors",     "history",        "unmanaged",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

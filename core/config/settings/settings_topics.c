@@ -1,5 +1,5 @@
 /* settings_topics.c - the topics that a config declares. */
-#include "config/settings/settings_private.h"
+#include "config/settings/settings_fields.h"
 
 #include "base/map.h"
 #include "metadata/model/topic_config_core.h"
@@ -81,6 +81,33 @@ static void topic_check_collision(struct settings_work *work, struct map *keys,
     }
 }
 
+#define TOPIC_PATTERN_BYTES                                                    \
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-*?"
+
+/* A regular expression would silently match nothing, so it is refused. */
+static void topic_check_unmanaged(struct settings_work *work)
+{
+    static const struct setting field = {.path = "unmanaged",
+                                         .example = "{ \"shop-*\" }"};
+    const struct setting_given *given = settings_given(work, field.path);
+    struct settings *out = work->out;
+
+    out->unmanaged_count =
+        settings_fields_take_texts(work, given, &field, &out->unmanaged);
+    for (size_t i = 0; i < out->unmanaged_count; i++) {
+        struct str pattern = out->unmanaged[i];
+
+        if (pattern.len == 0 ||
+            strspn(pattern.ptr, TOPIC_PATTERN_BYTES) < pattern.len) {
+            settings_fields_refuse(
+                work, given,
+                "expected names of topics with * and ?, as in %s; got \"%s\"",
+                field.example,
+                value_escape(work->complaints.arena, pattern).ptr);
+        }
+    }
+}
+
 void settings_check_topics(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -104,4 +131,5 @@ void settings_check_topics(struct settings_work *work)
     map_fini(&keys);
     settings_sort(out->topics, out->topic_count, sizeof(*out->topics));
     settings_check_dead_letters(work);
+    topic_check_unmanaged(work);
 }

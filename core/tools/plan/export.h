@@ -6,6 +6,7 @@
 #ifndef EXPORT_EXPORT_H
 #define EXPORT_EXPORT_H
 
+#include "config/settings/settings.h"
 #include "tools/client/client.h"
 #include "metadata/state/state_core.h"
 
@@ -56,6 +57,8 @@ struct export
     /* In: names of topics, with * and ?; borrowed. None: the whole cluster. */
     const char *const *patterns;
     size_t patterns_count;
+    /* In: its `unmanaged` topics are left out; borrowed. May be NULL. */
+    const struct settings *file;
     struct str cluster_id;       /* may be null */
     struct export_topic *topics; /* sorted by name */
     size_t count;

@@ -336,6 +336,19 @@ static void file_write_groups(struct file_writer *w,
     fputs("}\n", w->out);
 }
 
+static void file_write_unmanaged(struct file_writer *w,
+                                 const struct settings *file)
+{
+    if (file == NULL || file->unmanaged_count == 0) {
+        return;
+    }
+    for (size_t i = 0; i < file->unmanaged_count; i++) {
+        fputs(i == 0 ? "\nunmanaged = { " : ", ", w->out);
+        literal_text(w->out, file->unmanaged[i]);
+    }
+    fputs(" }\n", w->out);
+}
+
 static void file_write_head(struct file_writer *w, const struct export *export)
 {
     const char *id = file_comment(w, export->cluster_id);
@@ -383,6 +396,7 @@ void export_write_lua(const struct export *export, FILE *out)
     struct memtext sources;
 
     file_write_head(&w, export);
+    file_write_unmanaged(&w, export->file);
     (void)memtext_open(&options);
     (void)memtext_open(&topics);
     (void)memtext_open(&sources);

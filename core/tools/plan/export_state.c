@@ -71,6 +71,8 @@ static void export_take_topic(struct export *export, const struct map *queued,
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
         !export_selects(export, topic->name) ||
+        (export->file != NULL &&
+         settings_ignores_topic(export->file, topic->name)) ||
         export_is_internal(export, topic, owner)) {
         return;
     }

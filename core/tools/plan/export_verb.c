@@ -5,9 +5,11 @@
  * Kafka's protocol. */
 #include "tools/plan/export_verb.h"
 
+#include "config/settings/machine.h"
 #include "tools/client/ask.h"
 #include "base/escape.h"
 #include "base/jsonwrite.h"
+#include "base/mem.h"
 #include "base/memtext.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/folder.h"
@@ -203,6 +205,28 @@ static void export_verb_remote(struct cli *cli, const struct profile *profile)
     memtext_free(&request);
 }
 
+/* The config that names the broker, for its `unmanaged`. NULL: the arguments
+ * name the broker or the topics, or the config has errors. */
+static struct settings *export_verb_read_file(const struct args *args)
+{
+    struct settings_input input = {.config_path = args_value(args, "config"),
+                                   .machine_bytes = machine_memory_bytes(""),
+                                   .skips_broken_plugins = true,
+                                   .skips_plugin_checks = true};
+    struct settings *settings = NULL;
+    char *report = NULL;
+
+    if (input.config_path == NULL && !args_has(args, "data") &&
+        !args_has(args, "server")) {
+        input.config_path = settings_default_path();
+    }
+    if (input.config_path != NULL && args->operand_count == 0) {
+        (void)!settings_load(&input, &settings, &report);
+    }
+    mem_free(report);
+    return settings;
+}
+
 static void export_verb_here(struct cli *cli)
 {
     const struct args *args = cli->args;
@@ -220,7 +244,11 @@ static void export_verb_here(struct cli *cli)
     if (has_server && cli->place == NULL) {
         export_verb_server(cli);
     } else if (cli_find_place(cli)) {
+        struct settings *file = export_verb_read_file(args);
+
+        export.file = file;
         export_verb_local(cli, cli->place, &export, args_has(args, "json"));
+        settings_free(file);
     }
 }
 
