@@ -32,3 +32,12 @@ create table barrier_readers (
     is_ignored integer not null,
     primary key (topic, place)
 ) without rowid;
+
+-- The topics that config.lua has given an owner or a description.
+create view topic_owners as
+select topic,
+    cast(max(iif(name = 'tidemark.owner', value, null)) as text) as team,
+    cast(max(iif(name = 'tidemark.description', value, null)) as text)
+        as description
+from topic_configs where name in ('tidemark.owner', 'tidemark.description')
+group by topic;

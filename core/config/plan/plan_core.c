@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 
 #include <inttypes.h>
@@ -271,6 +272,25 @@ static void plan_note_copy(struct plan_work *work, const struct topic *topic,
     }
 }
 
+/* The stored protection counts, so one apply cannot both lift it and delete. */
+static void plan_delete(struct plan_work *work,
+                        const struct settings_topic *wanted,
+                        const struct topic *topic)
+{
+    if (topic_is_protected(topic)) {
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, NULL)->why = STR_LIT(
+            "the topic is protected: first apply protect = false "
+            "without state = \"absent\", then delete it with a second apply");
+    } else if (settings_find_config(&wanted->configs, STR_LIT(LABEL_PROTECT)) !=
+               NULL) {
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, NULL)->why =
+            STR_LIT("protect = true contradicts state = \"absent\": remove one "
+                    "of them");
+    } else {
+        plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
+    }
+}
+
 static void plan_compare_topic(struct plan_work *work,
                                const struct settings_topic *wanted)
 {
@@ -301,7 +321,7 @@ static void plan_compare_topic(struct plan_work *work,
         plan_compare_serializers(work, wanted, NULL);
         plan_compare_plugin(work, wanted, NULL, &work->defaults);
     } else if (wanted->absent) {
-        plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
+        plan_delete(work, wanted, topic);
     } else {
         int32_t companions = plan_count_companions(
             work, wanted, topic,
@@ -337,6 +357,13 @@ static bool plan_is_internal(const struct topics *topics,
             (topic_has_dead_letters(owner) || map_find(queued, name) != NULL));
 }
 
+/* Whether the settings declare the topic, or leave it to a program. */
+static bool plan_is_mentioned(const struct settings *settings, struct str topic)
+{
+    return settings_find_topic(settings, topic) != NULL ||
+           settings_ignores_topic(settings, topic);
+}
+
 /* The partitioners of deleted topics that the settings do not mention. */
 static void plan_find_kept(struct plan_work *work)
 {
@@ -346,7 +373,7 @@ static void plan_find_kept(struct plan_work *work)
     for (size_t at = 0; (kept = topics_next_kept(topics, &at)) != NULL;) {
         const struct attachment *both[] = {kept->partitioner, kept->shadow};
 
-        if (settings_find_topic(work->input->settings, kept->name) != NULL) {
+        if (plan_is_mentioned(work->input->settings, kept->name)) {
             continue;
         }
         for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
@@ -372,7 +399,7 @@ static void plan_find_unmanaged(struct plan_work *work)
 
     while (topics_next(topics, &at, &topic)) {
         if (!plan_is_internal(topics, &queued, topic) &&
-            settings_find_topic(settings, topic->name) == NULL) {
+            !plan_is_mentioned(settings, topic->name)) {
             plan_add_topic(work, PLAN_UNMANAGED, NULL, topic, NULL);
         }
     }
@@ -382,6 +409,8 @@ static void plan_find_unmanaged(struct plan_work *work)
         if (lineup->topic.len > 0 &&
             topics_find(topics, lineup->topic) == NULL &&
             settings_find_topic(settings, lineup->topic) == NULL &&
+            (lineup_is_pipeline(lineup) ||
+             !settings_ignores_topic(settings, lineup->topic)) &&
             settings_find_view(settings, lineup->topic) == NULL &&
             settings_find_pipeline(settings, lineup->topic) == NULL) {
             struct plan_item *item =

@@ -1,6 +1,8 @@
 /* settings_find_core.c - finds a declared topic, view or pipeline by name. */
 #include "config/settings/settings.h"
 
+#include "base/wildcard.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/pipeline_core.h"
 
 #include <assert.h>
@@ -63,6 +65,22 @@ bool settings_provides_topic(const struct settings *settings, struct str name)
             settings_has_dead_letters(owner));
 }
 
+bool settings_ignores_topic(const struct settings *settings, struct str name)
+{
+    char text[TOPIC_NAME_BYTES_MAX + 1];
+
+    if (settings_find_topic(settings, name) != NULL ||
+        !str_copy(name, text, sizeof(text))) {
+        return false;
+    }
+    for (size_t i = 0; i < settings->unmanaged_count; i++) {
+        if (wildcard_matches(settings->unmanaged[i].ptr, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct settings_view *settings_find_view(const struct settings *settings,
                                                struct str name)
 {
@@ -93,4 +111,15 @@ bool settings_mentions_config(const struct settings_topic *topic,
 {
     return settings_find_config(&topic->configs, name) != NULL ||
            settings_find_config(&topic->resets, name) != NULL;
+}
+
+enum err settings_require_labels(const struct settings_topic *topic,
+                                 int32_t level, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; !err && i < topic->configs.count; i++) {
+        err = label_require(level, str_of(topic->configs.items[i].name), why);
+    }
+    return err;
 }

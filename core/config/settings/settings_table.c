@@ -98,6 +98,13 @@ const struct setting settings_scalars[] = {
             "then removes a config or a plugin whose line you removed, "
             "`tidemark plan` counts unmanaged items as differences, and some "
             "warnings become errors."),
+    {.path = "unmanaged",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ \"shop-*\" }",
+     .about = "Patterns with `*` and `?` for the topics that programs create. "
+              "`tidemark plan` and `tidemark export` leave these topics out, "
+              "unless the file declares them."},
 
     SETTING("cluster.id", TEXT, cluster.id, "", 0, 64, NULL,
             "q1Sh-9_ISia_zwGINzRvyQ",
@@ -538,6 +545,23 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
                   "broker creates and grows that topic if this is set, or if a "
                   "serializer has on_error = \"dead_letter\" or calls "
                   "tm.dead_letter. It never deletes it."},
+    [TOPIC_OWNER] =
+        {.path = "owner",
+         .type = SETTING_TEXT,
+         .max = 255,
+         .example = "checkout",
+         .about = "The team that is responsible for the topic, in up to 255 "
+                  "bytes. It grants no rights. false: none."},
+    [TOPIC_DESCRIPTION] =
+        {.path = "description",
+         .type = SETTING_TEXT,
+         .max = 4096,
+         .example = "One record for each order",
+         .about = "What the topic holds, in up to 4096 bytes. false: none."},
+    [TOPIC_PROTECT] = ENTRY(
+        "protect", FLAG, struct topic_given, protect, NULL, 0, 1, NULL, "true",
+        "true: nobody can delete the topic until an apply has set false. "
+        "Without this line, the topic stays as it is."),
 };
 
 /* Only for the list of settings: view/view_take.c checks them. */
@@ -870,7 +894,7 @@ const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
-    "pipelines",   "schemas",   "mirrors",     "history",
+    "pipelines",   "schemas",   "mirrors",     "history",        "unmanaged",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 
