@@ -119,6 +119,59 @@ struct topic_readers readers_list(const struct state *state,
     return all;
 }
 
+/* Only a router gives a queue an order. */
+static bool readers_is_ordered(const struct state *state, struct str group_id)
+{
+    return !groups_is_share(&state->groups, group_id) ||
+           queue_settings_of(state_assignors(state), &state->group_configs,
+                             group_id)
+                   .router != NULL;
+}
+
+static void readers_add_consumer(const struct state *state,
+                                 const struct offsets_group *group,
+                                 const struct topic *source,
+                                 struct arena *arena, struct topic_readers *out)
+{
+    struct str id = str_sub(group->group_id, group->group_id_bytes);
+
+    for (int32_t i = 0; i < group->count; i++) {
+        const struct topic *topic =
+            topics_find_id(&state->topics, group->topics[i].topic_id);
+
+        if (topics_resolve(&state->topics, topic) == source &&
+            !groups_is_share(&state->groups, id) &&
+            str_is_null(pipeline_of_group(id))) {
+            *ARRAY_PUSH_LEAN(arena, out->items, out->count) =
+                readers_make(state, id, topic, INT32_MAX);
+        }
+    }
+}
+
+struct topic_readers readers_in_order(const struct state *state,
+                                      const struct topic *source,
+                                      struct arena *arena)
+{
+    struct topic_readers own =
+        readers_of(readers_list(state, arena), source->id);
+    const struct offsets_group *group;
+    struct topic_readers all = {0};
+
+    for (int32_t i = 0; i < own.count; i++) {
+        if (readers_is_ordered(state, own.items[i].place.group_id)) {
+            *ARRAY_PUSH_LEAN(arena, all.items, all.count) = own.items[i];
+        }
+    }
+    for (size_t at = 0; offsets_next(&state->offsets, &at, &group);) {
+        readers_add_consumer(state, group, source, arena, &all);
+    }
+    if (all.count > 1) {
+        qsort(all.items, (size_t)all.count, sizeof(*all.items),
+              readers_compare);
+    }
+    return all;
+}
+
 struct topic_readers readers_of(struct topic_readers all, struct uuid source_id)
 {
     int32_t low = 0;

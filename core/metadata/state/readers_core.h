@@ -24,6 +24,12 @@ struct topic_readers {
 /* Walks all groups. */
 struct topic_readers readers_list(const struct state *state,
                                   struct arena *arena);
+/* The readers for which keep_order waits: the consumer groups with offsets in
+ * the topic or its views, its pipelines, and its queues with a router. Walks
+ * all groups. */
+struct topic_readers readers_in_order(const struct state *state,
+                                      const struct topic *source,
+                                      struct arena *arena);
 /* The part of the list with this source. */
 struct topic_readers readers_of(struct topic_readers all,
                                 struct uuid source_id);
