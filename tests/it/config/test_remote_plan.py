@@ -70,6 +70,24 @@ def site(tmp_path_factory):
                                     write=write, both=both)
 
 
+def test_ci_protects_a_topic_even_from_a_superuser(site):
+    boss = site.secure.remote()
+    boss.run("topic", "create", "shop-changelog", code=0)
+    site.write('unmanaged = { "shop-*" }\n'
+               'topics = { kept = { owner = "pay", protect = true } }')
+    code, out, _ = site.both("plan")
+    assert code == 2 and 'owner "pay"' in out and "shop-changelog" not in out
+    site.ci.run("apply", "--yes", code=0)
+    assert "is protected" in boss.run(
+        "topic", "delete", "kept", "--yes", code=1)[2]
+    # A user who may not alter the cluster exports through Kafka's protocol.
+    site.secure.add_user("viewer")
+    site.secure.run("acl", "allow", "User:viewer", "describe",
+                    "describe_configs", "--topic", "kept")
+    assert 'owner = "pay",\n    protect = true,' in site.secure.remote(
+        "viewer").run("export", "kept", code=0)[1]
+
+
 def test_plan_apply_and_export_equal_the_local_ones(site):
     site.write('topics = { more = { partitions = env("COUNT", 2) } }',
                "more.lua")
