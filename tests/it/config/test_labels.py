@@ -110,7 +110,7 @@ def test_texts_stay_texts_and_survive_an_export(site, text):
     assert "Nothing to do." in site.run("plan")[0]
     declare(site, "owner = ''")
     printed += site.apply()[0] + site.broker.log()
-    assert "\x1b" not in printed and "\u009b" not in printed
+    assert not any(raw in printed for raw in ("\x1b", "\u009b", "--\n'"))
 
 
 @pytest.mark.parametrize("keys, error", [

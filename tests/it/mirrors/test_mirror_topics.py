@@ -157,6 +157,13 @@ def test_plan_shows_the_writers_that_wait(source, site, topics, more):
         site.run("plan", code=2).split())
 
 
+def test_a_copy_takes_its_labels_from_the_local_file(source, site):
+    write_config(site, source, '["t.new"] = { owner = "standby" }')
+    site.run("apply", "--yes")
+    row, = site.rows("topic", "describe", "t.new")
+    assert (row["owner"], row["mirror"]) == ("standby", "old")
+
+
 def test_a_promotion_checks_all_topics_first(site):
     assert "no copy" in promote(site, "t.promoted", "t.taken")["error"]
     assert "no copy" in promote(site, "t.promoted", mirror="x")["error"]
