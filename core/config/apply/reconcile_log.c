@@ -189,6 +189,16 @@ void reconcile_log_topic_levels(const struct settings *settings, int level)
                   "until you run `tidemark apply` afterwards",
                   topic->name, why.text);
         }
+        if (topic->partitioner != NULL &&
+            (!str_is_null(topic->partitioner->spec.keep_order) ||
+             !str_is_null(topic->partitioner->spec.active_partitions)) &&
+            feature_require(level, STATE_SCHEMA_OF_BARRIERS, &why,
+                            "keep_order and active_partitions need")) {
+            trace(TRACE_WARN,
+                  "topic \"%s\": %s; it runs without these keys until you run "
+                  "`tidemark apply` afterwards",
+                  topic->name, why.text);
+        }
         if (!topic->absent && settings_require_labels(topic, level, &why)) {
             trace(
                 TRACE_WARN,

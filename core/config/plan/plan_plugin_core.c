@@ -7,6 +7,7 @@
 #include "cluster/controller/plugin_attach_core.h"
 #include "base/diff_json_core.h"
 #include "config/plan/plan_failures_core.h"
+#include "metadata/model/feature_core.h"
 
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out)
@@ -202,6 +203,39 @@ plan_no_partitioner(const struct settings_topic *wanted,
     return none;
 }
 
+/* Whether the topic can get the declared partitioner. topic: NULL if it is new.
+ */
+static enum err plan_check_plugin(const struct plan_work *work,
+                                  const struct settings_topic *wanted,
+                                  const struct topic *topic,
+                                  const struct topic_settings *after,
+                                  const struct attachment_spec *spec,
+                                  struct why *why)
+{
+    int32_t partitions = topic != NULL
+                             ? MAX(topic->partitions_count, wanted->partitions)
+                         : wanted->partitions > 0 ? wanted->partitions
+                                                  : work->default_partitions;
+    int64_t active = 0;
+
+    if ((!str_is_null(spec->keep_order) ||
+         !str_is_null(spec->active_partitions)) &&
+        feature_require(work->input->state->schema_version,
+                        STATE_SCHEMA_OF_BARRIERS, why, "%s needs",
+                        str_is_null(spec->keep_order) ? "active_partitions"
+                                                      : "keep_order")) {
+        return ERR_INVALID_CONFIG;
+    }
+    if (str_to_i64(spec->active_partitions, &active) && active > partitions) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "active_partitions is %d, but the topic has only %d: "
+                       "lower it, or declare partitions = %d",
+                       (int)active, (int)partitions, (int)active);
+    }
+    return plugin_attach_allows(str_of(wanted->name), after, spec->is_by_key,
+                                why);
+}
+
 static void plan_compare_stage(struct plan_work *work,
                                const struct settings_topic *wanted,
                                const struct topic *topic,
@@ -238,8 +272,8 @@ static void plan_compare_stage(struct plan_work *work,
         return;
     } else if (!work->input->is_for_broker &&
                !str_is_null(plugin->spec.plugin) &&
-               plugin_attach_allows(str_of(wanted->name), after,
-                                    plugin->spec.is_by_key, &why) != ERR_NONE) {
+               plan_check_plugin(work, wanted, topic, after, &plugin->spec,
+                                 &why)) {
         item = plan_add_topic(work, PLAN_ERROR, wanted, topic, part);
         item->why = arena_printf(work->arena, "%s", why.text);
     } else {

@@ -203,6 +203,14 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
         text = arena_printf(arena, "%.*s, narrow %s", STR_ARG(text),
                             value_escape(arena, wanted->spec.narrow).ptr);
     }
+    if (source == NULL && !str_is_null(wanted->spec.keep_order)) {
+        text = arena_printf(arena, "%.*s, keep_order true", STR_ARG(text));
+    }
+    if (source == NULL && !str_is_null(wanted->spec.active_partitions)) {
+        text =
+            arena_printf(arena, "%.*s, active_partitions %.*s", STR_ARG(text),
+                         STR_ARG(wanted->spec.active_partitions));
+    }
     if (source == NULL || !str_eq(source->name, wanted->spec.plugin)) {
         plan_new_options_text(arena, wanted, &text);
     }

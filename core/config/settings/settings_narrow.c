@@ -143,8 +143,11 @@ static void narrow_check_partitions(struct plugin_taken *p,
         count->integer > most) {
         narrow_refuse(p, count, "partitions",
                       arena_printf(p->work->complaints.arena,
-                                   "expected a number from 1 to the declared "
+                                   "expected a number from 1 to the %s "
                                    "partitions of the topic, which are %d",
+                                   p->owner.partitions == p->topic->partitions
+                                       ? "declared"
+                                       : "active",
                                    most));
     }
 }

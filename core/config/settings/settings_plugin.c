@@ -297,10 +297,11 @@ void settings_skip_plugin(struct settings_work *work, const char *topic,
     }
 }
 
-/* NULL: it is wrong, which has been reported. */
-static const struct settings_plugin *
+/* active: the topic's active_partitions, or 0. NULL: the plugin is wrong, which
+ * has been reported. */
+static struct settings_plugin *
 partitioner_take(struct settings_work *work, const struct setting_given *given,
-                 const struct settings_topic *topic,
+                 const struct settings_topic *topic, int32_t active,
                  enum attachment_stage stage)
 {
     struct plugin_taken p = {
@@ -316,6 +317,9 @@ partitioner_take(struct settings_work *work, const struct setting_given *given,
         .out = ARENA_NEW(&work->out->arena, struct settings_plugin)};
 
     p.out->spec.stage = stage;
+    if (active > 0) {
+        p.owner.partitions = active;
+    }
     settings_take_plugin(&p);
     if (!str_is_null(p.out->spec.plugin)) {
         partitioner_check_topic(&p);
@@ -334,14 +338,22 @@ void settings_check_partitioners(struct settings_work *work,
     const struct setting_given *live = &given->fields[TOPIC_PARTITIONER];
     const struct setting_given *shadow =
         &given->fields[TOPIC_SHADOW_PARTITIONER];
+    int32_t active = settings_take_active(work, given, out);
 
-    if (live->source != SETTING_NOT_GIVEN) {
-        out->partitioner =
-            partitioner_take(work, live, out, ATTACHMENT_PARTITIONER);
+    if (live->source == SETTING_NOT_GIVEN) {
+        settings_check_placing(work, given, active, NULL);
+    } else {
+        struct settings_plugin *plugin =
+            partitioner_take(work, live, out, active, ATTACHMENT_PARTITIONER);
+
+        if (plugin != NULL) {
+            settings_check_placing(work, given, active, &plugin->spec);
+        }
+        out->partitioner = plugin;
     }
     if (shadow->source != SETTING_NOT_GIVEN) {
-        out->shadow =
-            partitioner_take(work, shadow, out, ATTACHMENT_SHADOW_PARTITIONER);
+        out->shadow = partitioner_take(work, shadow, out, active,
+                                       ATTACHMENT_SHADOW_PARTITIONER);
     } else if (out->partitioner != NULL) {
         /* So the edit that promotes a shadow also detaches it. */
         struct settings_plugin *none =

@@ -243,12 +243,22 @@ static struct value_place load_place(const struct value *value,
     return value->place;
 }
 
-/* An existing topic may have more partitions than the config tells. */
-static const char *load_advise_partitions(const struct plugin_taken *p,
-                                          const struct complaint *complaint)
+/* The remedy for a refused option that the topic's own keys explain. */
+static const char *load_advise(const struct plugin_taken *p,
+                               const struct complaint *complaint)
 {
-    return p->owner.partitions < 0 &&
-                   strstr(complaint->text, OPTION_NO_PARTITION) != NULL
+    if (strstr(complaint->text, "has no option \"keep_order\"") != NULL ||
+        strstr(complaint->text, "has no option \"active_partitions\"") !=
+            NULL) {
+        return "; this is a key of the topic: write it beside partitioner";
+    }
+    if (strstr(complaint->text, OPTION_NO_PARTITION) == NULL) {
+        return "";
+    }
+    if (p->topic != NULL && p->owner.partitions != p->topic->partitions) {
+        return "; that number is active_partitions";
+    }
+    return p->owner.partitions < 0
                ? "; that number is defaults.partitions: declare the topic's "
                  "partitions, also if it exists already"
                : "";
@@ -271,7 +281,7 @@ static void load_complain(struct plugin_taken *p,
                                   complaint->text);
         } else {
             complaint_add(load_complaints(p), at, path, "%s%s", complaint->text,
-                          load_advise_partitions(p, complaint));
+                          load_advise(p, complaint));
         }
     } else {
         complaint_add(

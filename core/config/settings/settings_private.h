@@ -64,6 +64,8 @@ enum {
     TOPIC_STATE,
     TOPIC_PARTITIONER,
     TOPIC_SHADOW_PARTITIONER,
+    TOPIC_KEEP_ORDER,
+    TOPIC_ACTIVE_PARTITIONS,
     TOPIC_SERIALIZERS,
     TOPIC_DEAD_LETTER,
     TOPIC_OWNER, /* these three: in the order of label_names */
@@ -210,6 +212,8 @@ struct topic_given {
     struct setting_config_given *configs; /* newest first */
     int32_t state;                        /* parsed: 0 present, 1 absent */
     bool protect;
+    bool keep_order;
+    int32_t active_partitions;
     struct topic_given *next;
 };
 
@@ -433,6 +437,16 @@ void settings_skip_plugin(struct settings_work *work, const char *topic,
 void settings_check_partitioners(struct settings_work *work,
                                  const struct topic_given *given,
                                  struct settings_topic *out);
+
+/* settings_placing.c: the topic's active_partitions; 0: not given, or wrong. */
+int32_t settings_take_active(struct settings_work *work,
+                             const struct topic_given *topic,
+                             const struct settings_topic *out);
+/* Stores it and keep_order in the declared partitioner. spec: NULL if there is
+ * none. */
+void settings_check_placing(struct settings_work *work,
+                            const struct topic_given *topic, int32_t active,
+                            struct attachment_spec *spec);
 
 /* settings_plugin_load.c: reads its files, and loads it as a broker would. */
 void settings_load_plugin(struct plugin_taken *p);

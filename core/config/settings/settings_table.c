@@ -528,6 +528,17 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
                   "same records and moves none; `tidemark plugin stats` shows "
                   "how often it disagrees. Without this line, a topic that "
                   "declares a partitioner has no shadow."},
+    [TOPIC_KEEP_ORDER] = ENTRY(
+        "keep_order", FLAG, struct topic_given, keep_order, NULL, 0, 1, NULL,
+        "true",
+        "true: when `tidemark apply` changes where records go, readers still "
+        "get each key's records in order. Needs a declared live partitioner. "
+        "Beside one, the default is false."),
+    [TOPIC_ACTIVE_PARTITIONS] = ENTRY(
+        "active_partitions", INT, struct topic_given, active_partitions, NULL,
+        1, 100000, NULL, "6",
+        "Only the first so many partitions get new records. Needs a declared "
+        "live partitioner. Beside one, the default is all partitions."),
     [TOPIC_SERIALIZERS] =
         {.path = "serializers",
          .type = SETTING_PLUGINS,
