@@ -7,6 +7,7 @@
 #include "tools/cli/cli_options.h"
 #include "tools/cli/cli_private.h"
 #include "tools/sql/list_verb.h"
+#include "tools/plan/apply_send.h"
 
 static const struct args_option cli_create_options[] = {
     {"partitions", "N", "the number of partitions (default: the broker's)"},
@@ -178,6 +179,7 @@ static const struct args_option cli_plan_options[] = {
 static const struct args_option cli_apply_options[] = {
     CLI_CHANGE,
     CLI_PLAN,
+    APPLY_ORDER_OPTIONS,
     CLI_JSON,
 };
 

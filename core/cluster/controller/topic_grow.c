@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "cluster/controller/plugin_attach_core.h"
+#include "metadata/model/partitioning_core.h"
 #include "metadata/model/placement_core.h"
 
 static enum err topic_grow_check(const struct topic_grow *grow,
@@ -15,6 +16,7 @@ static enum err topic_grow_check(const struct topic_grow *grow,
 {
     const struct topic_grow_spec *spec = grow->spec;
     int32_t more = spec->partitions - topic->partitions_count;
+    struct partitioning after = partitioning_of(topic);
 
     if (spec->partitions <= topic->partitions_count) {
         return why_set(why, ERR_INVALID_PARTITIONS,
@@ -34,7 +36,10 @@ static enum err topic_grow_check(const struct topic_grow *grow,
                        "brokers",
                        (int)more, (int)spec->assignments_count);
     }
-    return ERR_NONE;
+    after.partitions =
+        spec->partitions; /* the state checks all other changes */
+    return grow->change.check_only ? partitioning_check(topic, &after, why)
+                                   : ERR_NONE;
 }
 
 /* Uses the brokers that the client named. */

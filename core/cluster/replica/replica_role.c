@@ -271,6 +271,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
     if (replica->mirror != mirror_before) {
         gate_abort_orphans(replica);
     }
+    if (topic != NULL && topic->barrier != NULL) {
+        replica_tell(replica); /* waiting readers may have another limit */
+    }
 }
 
 bool replica_is_sealed(const struct replica *replica)

@@ -297,7 +297,8 @@ static void reconcile_bar_unguarded(const struct reconcile *reconcile)
             settings_find_topic(reconcile->options.settings, name);
 
         if (wanted != NULL && wanted->serializers->count > 0 &&
-            topics_find_lineup(topics, name) == NULL) {
+            topics_find_lineup(topics, name) == NULL &&
+            map_find(&reconcile->ordered, name) == NULL) {
             plugin_manager_bar(reconcile->options.plugins, name);
             trace(TRACE_ERROR,
                   "topic \"%s\" refuses records until it has its serializers, "
@@ -336,6 +337,7 @@ static void reconcile_settled(void *arg)
         map_fini(&reconcile->finished[i]);
     }
     map_fini(&reconcile->topics);
+    map_fini(&reconcile->ordered);
     map_fini(&reconcile->changed);
     arena_reset(&reconcile->round);
     arena_reset(&reconcile->arena);
@@ -426,7 +428,12 @@ static void reconcile_finish(struct reconcile *reconcile,
         }
         result->topics++;
     }
-    if (step->err != ERR_NONE) {
+    if (step->err == ERR_KEEPS_ORDER) {
+        map_put(&reconcile->ordered, step->topic, reconcile);
+        trace(TRACE_WARN, "%s: %s; it keeps its %s until then",
+              reconcile_log_path(reconcile->options.settings), step->error.ptr,
+              step->kind == STEP_LINEUP ? "serializers" : "partitioner");
+    } else if (step->err != ERR_NONE) {
         reconcile_fail_plugins(reconcile, change);
     } else if (step->kind != STEP_CREATE || step->has_changed) {
         result->partitioners += step->kind != STEP_LINEUP;

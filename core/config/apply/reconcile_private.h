@@ -46,6 +46,7 @@ struct reconcile {
     struct map topics; /* struct reconcile_topic, by name */
     /* Names of the topics whose item of a kind has run, or failed for good. */
     struct map finished[PLAN_KINDS];
+    struct map ordered; /* the topics among these that keep_order has held */
     struct plan_unapplied unapplied; /* as of the last round */
     /* The topics whose former readers must lose their rights first. */
     struct map changed;

@@ -25,6 +25,19 @@ static void steps_changed(void *arg, struct step *step, enum err err,
     env_soon(run->env, &run->turn);
 }
 
+/* A steps_change_cb. Only the state knows which steps need a barrier. */
+static void steps_tried(void *arg, struct step *step, enum err err,
+                        struct str error)
+{
+    struct steps_run *run = arg;
+
+    if (err == ERR_KEEPS_ORDER && run->options.change_in_order != NULL) {
+        run->options.change_in_order(&run->options, step, steps_changed, run);
+    } else {
+        steps_changed(run, step, err, error);
+    }
+}
+
 static void steps_begin(struct steps_run *run, struct step *step)
 {
     run->running++;
@@ -34,7 +47,7 @@ static void steps_begin(struct steps_run *run, struct step *step)
                (step->creator != NULL && step->creator->has_changed)) {
         steps_changed(run, step, ERR_NONE, STR_NULL);
     } else {
-        steps_change(&run->options, step, steps_changed, run);
+        steps_change(&run->options, step, steps_tried, run);
     }
 }
 

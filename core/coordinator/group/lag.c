@@ -103,7 +103,8 @@ int64_t lag_view_position(const struct controller *controller,
     if (!topic_is_view(at.view)) {
         return -1;
     }
-    next = offset != NULL ? offset->offset : replica_start_offset(replica);
+    next = offset != NULL ? offset->offset
+                          : MAX(replica_start_offset(replica), place->first);
     position = view_skips_position(replicas_view_skips(replicas), &at, next);
     return position > next ? position : -1;
 }
@@ -312,7 +313,7 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
         p.position = lag_view_position(
             walk->controller, walk->replicas,
             &(struct lag_view_place){walk->group_ids[walk->at - 1],
-                                     place->topic_id, place->partition});
+                                     place->topic_id, place->partition, 0});
     }
     return p;
 }

@@ -63,6 +63,7 @@ struct lag_view_place {
     struct str group_id;
     struct uuid view_id;
     int32_t partition;
+    int64_t first; /* where it has begun, if it has no offset; may be 0 */
 };
 
 /* Control loop. Several clients commit only behind the last record that a view

@@ -187,6 +187,29 @@ struct str barrier_groups_text(struct barrier_groups groups,
                               (int)(groups.count - shown));
 }
 
+struct str barrier_describe(const struct barrier *barrier, struct arena *arena)
+{
+    static const struct {
+        const char *text;
+        const char *before_readers;
+    } phases[] = {
+        [BARRIER_REHEARSE] = {"step 1 of 4, rehearse", "; waits for "},
+        [BARRIER_PAUSE] = {"step 2 of 4, pause", "; waits for "},
+        [BARRIER_SWITCH] = {"step 3 of 4, switch", "; waits for "},
+        [BARRIER_DRAIN] = {"step 4 of 4, drain", "; consumers wait for "},
+        [BARRIER_DONE] = {"done, and all readers kept their order", ""},
+        [BARRIER_EXPIRED] = {"made, but the barrier was removed early",
+                             "; keys may be out of order for "},
+        [BARRIER_CANCELLED] = {"cancelled", "; it waited for "}};
+    struct str problem = escape_text(arena, barrier->problem);
+
+    return arena_printf(
+        arena, "%s%s%s%s%.*s", phases[barrier->phase].text,
+        barrier->awaited.count > 0 ? phases[barrier->phase].before_readers : "",
+        barrier_groups_text(barrier->awaited, arena).ptr,
+        problem.len > 0 ? "; " : "", STR_ARG(problem));
+}
+
 static void barrier_mix_ends(uint64_t *h, struct barrier_ends ends)
 {
     fingerprint_int(h, ends.count);

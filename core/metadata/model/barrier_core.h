@@ -119,6 +119,8 @@ struct str barrier_ends_text(struct barrier_ends ends, struct arena *arena);
 /* group "billing", pipeline "totals" and 7 more; printable, in the arena. */
 struct str barrier_groups_text(struct barrier_groups groups,
                                struct arena *arena);
+/* The phase and whom it waits for, or how it has ended; likewise. */
+struct str barrier_describe(const struct barrier *barrier, struct arena *arena);
 uint64_t barrier_fingerprint(const struct barrier *barrier);
 
 #endif

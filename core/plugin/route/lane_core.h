@@ -362,6 +362,10 @@ void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
 void lane_probed(struct lane *lane, int64_t producer_id,
                  struct receipt_home home, const struct lane_probe *probe,
                  struct lane_effects *out);
+/* Whether a batch that came after since_ms lacks parts that only its client's
+ * retry can bring, or may lack some. Asks the homes about such doubts. */
+bool lane_probe_all(struct lane *lane, int64_t since_ms,
+                    struct lane_effects *out);
 /* A home that was busy can be tried again: it has room or a leader, or a pause
  * is over. */
 void lane_home_ready(struct lane *lane, struct receipt_home home,

@@ -16,6 +16,8 @@
 enum {
     LANE_HOST_TICK_MS = 1000,
     LANE_HOST_WARY_MS = 1000, /* see lane_request.follows_refusal */
+    /* A dead producer never repeats its batch, and a living one has by then. */
+    LANE_HOST_RETRY_WINDOW_MS = 300000,
 };
 
 void lane_host_report(struct lane_host *host, struct job_result *result,
@@ -91,6 +93,8 @@ static struct job *lane_host_new_job(struct lane_host *host,
     if (topic == NULL ||
         topic->partitions[own->partition].leader_epoch != own->leader_epoch) {
         lane_host_retry_later(host, "its leader is changing");
+    } else if (barrier_pauses(topic->barrier)) {
+        lane_host_retry_later(host, "its partitioning is changing");
     } else if (!plugin_set_fits(plugins, topic)) {
         lane_host_retry_later(host, "its plugins are being loaded");
     } else if (dead_letters == NULL && topic_has_dead_letters(topic)) {
@@ -288,6 +292,30 @@ void lane_host_tick(struct env_timer *timer)
         env_timer_set(host->env, timer, PRODUCER_SHED_MS);
     }
     lane_host_run(host);
+}
+
+/* --- before a change of the partitioning --- */
+
+static void lane_host_probe_all(struct lane_host *host,
+                                struct job_result *result)
+{
+    (void)result;
+    host->lacks_parts = lane_probe_all(
+        host->lane, env_expiry_now(host->env) - LANE_HOST_RETRY_WINDOW_MS,
+        &host->effects);
+}
+
+enum route_quiet lane_host_inspect(struct lane_host *host)
+{
+    must(!host->is_running); /* so the result is reported at once */
+    lane_host_load(host);
+    if (host->state != LANE_HOST_OPEN) {
+        return ROUTE_OPENING;
+    }
+    lane_host_report(host, &host->inspection, lane_host_probe_all);
+    return host->lacks_parts      ? ROUTE_HALF_STORED
+           : host->jobs_count > 0 ? ROUTE_BUSY
+                                  : ROUTE_IDLE;
 }
 
 /* --- arriving --- */

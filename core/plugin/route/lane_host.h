@@ -14,7 +14,10 @@ struct job;
 
 /* The lane of a replica, made where there is none yet. Owner loop of the
  * replica, which leads. */
-struct lane_host *lane_host_get(struct route_append *append);
+struct lane_host *lane_host_get(struct route *route, struct replica *replica,
+                                const struct topic *topic, int32_t partition);
+/* As route_inspect(). */
+enum route_quiet lane_host_inspect(struct lane_host *host);
 /* A batch has come for it. */
 void lane_host_take(struct lane_host *host, struct route_append *append);
 /* A batch got a retriable error before the lane saw it. The next batch of its

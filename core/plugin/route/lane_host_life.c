@@ -222,7 +222,7 @@ static bool lane_host_reconcile(struct lane_host *host)
     return has_log && has_journal;
 }
 
-void lane_host_load_maybe(struct lane_host *host)
+void lane_host_load(struct lane_host *host)
 {
     struct journal_options options = {.route = host->route,
                                       .env = host->env,
@@ -231,10 +231,7 @@ void lane_host_load_maybe(struct lane_host *host)
                                       .was_read = lane_host_was_read,
                                       .arg = host};
 
-    if (host->state != LANE_HOST_NEW || list_is_empty(&host->waiting)) {
-        return;
-    }
-    if (!lane_host_reconcile(host)) {
+    if (host->state != LANE_HOST_NEW || !lane_host_reconcile(host)) {
         return;
     }
     if (!lane_host_sync_log(host)) {
@@ -250,6 +247,13 @@ void lane_host_load_maybe(struct lane_host *host)
     journal_read(host->journal);
 }
 
+void lane_host_load_maybe(struct lane_host *host)
+{
+    if (!list_is_empty(&host->waiting)) {
+        lane_host_load(host);
+    }
+}
+
 static void lane_host_closing(struct replica_guest *guest, enum err err)
 {
     struct lane_host *host = container_of(guest, struct lane_host, guest);
@@ -261,9 +265,10 @@ static void lane_host_closing(struct replica_guest *guest, enum err err)
     lane_host_free_maybe(host);
 }
 
-struct lane_host *lane_host_get(struct route_append *append)
+struct lane_host *lane_host_get(struct route *route, struct replica *replica,
+                                const struct topic *topic, int32_t partition)
 {
-    struct replica_guest *guest = replica_guest(append->replica);
+    struct replica_guest *guest = replica_guest(replica);
     struct lane_host *host;
 
     if (guest != NULL) {
@@ -272,17 +277,17 @@ struct lane_host *lane_host_get(struct route_append *append)
     host = MEM_NEW(struct lane_host);
     host->guest.closing = lane_host_closing;
     host->guest.gate_closed = lane_host_gate_closed;
-    host->route = append->route;
-    host->replica = append->replica;
+    host->route = route;
+    host->replica = replica;
     host->env = loop_env(loop_current());
-    host->own = (struct delivery_target){
-        .topic_id = append->topic->id,
-        .partition = append->partition,
-        .leader = route_node_id(append->route),
-        .leader_epoch = replica_leader_epoch(append->replica)};
-    host->lanes_id = append->topic->lanes_id;
-    host->incarnation = append->topic->incarnation;
-    host->topic = str_dup(append->topic->name);
+    host->own =
+        (struct delivery_target){.topic_id = topic->id,
+                                 .partition = partition,
+                                 .leader = route_node_id(route),
+                                 .leader_epoch = replica_leader_epoch(replica)};
+    host->lanes_id = topic->lanes_id;
+    host->incarnation = topic->incarnation;
+    host->topic = str_dup(topic->name);
     host->log_end = INT64_MAX;
     host->tick.fire = lane_host_tick;
     host->retry.fire = lane_host_retry;
@@ -291,6 +296,6 @@ struct lane_host *lane_host_get(struct route_append *append)
     list_init(&host->jobs);
     list_init(&host->probes);
     list_init(&host->waiting);
-    replica_take_guest(append->replica, &host->guest);
+    replica_take_guest(replica, &host->guest);
     return host;
 }

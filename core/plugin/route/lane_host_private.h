@@ -45,6 +45,8 @@ struct lane_host {
     struct env_timer tick;
     struct job_result forget; /* clients that were silent for long */
     int64_t forget_at_ms;
+    struct job_result inspection;
+    bool lacks_parts;    /* its result */
     uint32_t jobs_count; /* that were not freed */
     bool is_running;     /* lane_host_run() is on the stack */
     bool splits_widely;  /* its latest batch has many parts */
@@ -56,7 +58,9 @@ struct lane_host {
 
 /* --- lane_host_life.c --- */
 
-/* Begins to load a new lane for which batches wait. */
+/* Begins to load the lane, if it is new. */
+void lane_host_load(struct lane_host *host);
+/* The same, if batches wait for it. */
 void lane_host_load_maybe(struct lane_host *host);
 /* Tries soon again to take the waiting batches. reason: logged if it lasts. */
 void lane_host_retry_later(struct lane_host *host, const char *reason);

@@ -2,7 +2,8 @@
  *
  * The journal says which parts exist, but not which have arrived. A client
  * never repeats a batch that was acknowledged, so its later batches would wait
- * for ever if the lane did not ask. The lane asks only when a request waits.
+ * for ever if the lane did not ask. The lane asks only when a request waits, or
+ * before its topic changes its partitioning.
  *
  * "Stored" is final. "Missing" is not: the earlier leader may still deliver the
  * part and acknowledge its batch. So each later request asks again. */
@@ -124,6 +125,17 @@ static const struct list *lane_probe_end(const struct lane_client *client)
     return end;
 }
 
+static void lane_probe_batch(struct lane *lane, const struct lane_batch *batch,
+                             struct lane_effects *out)
+{
+    for (int32_t i = 0; lane_batch_is_in_doubt(batch) && i < batch->parts_count;
+         i++) {
+        if (lane_part_is_unknown(&batch->states[i])) {
+            lane_probe_home(lane, batch->client, batch->parts[i].home, out);
+        }
+    }
+}
+
 void lane_probe_client(struct lane *lane, struct lane_client *client,
                        struct lane_effects *out)
 {
@@ -131,15 +143,34 @@ void lane_probe_client(struct lane *lane, struct lane_client *client,
 
     for (struct list *node = client->batches.next; node != end;
          node = node->next) {
-        const struct lane_batch *batch = lane_batch_of(node);
+        lane_probe_batch(lane, lane_batch_of(node), out);
+    }
+}
 
-        for (int32_t i = 0;
-             lane_batch_is_in_doubt(batch) && i < batch->parts_count; i++) {
-            if (lane_part_is_unknown(&batch->states[i])) {
-                lane_probe_home(lane, client, batch->parts[i].home, out);
+bool lane_probe_all(struct lane *lane, int64_t since_ms,
+                    struct lane_effects *out)
+{
+    bool lacks_parts = false;
+    struct str id;
+    void *found;
+
+    for (size_t at = 0; map_next(&lane->clients, &at, &id, &found);) {
+        struct lane_client *client = found;
+
+        list_each(node, &client->batches)
+        {
+            const struct lane_batch *batch = lane_batch_of(node);
+
+            if (batch->is_split && batch->source == NULL &&
+                batch->epoch == client->epoch &&
+                batch->append_time_ms > since_ms &&
+                !lane_batch_is_settled(batch)) {
+                lacks_parts = true;
+                lane_probe_batch(lane, batch, out);
             }
         }
     }
+    return lacks_parts;
 }
 
 void lane_probe_resume(struct lane *lane, struct lane_home *home,

@@ -124,18 +124,30 @@ struct delivery_loop *route_deliveries(const struct route *route)
     return route->loops[loop_index(loop_current())];
 }
 
+enum route_quiet route_inspect(struct route *route, struct replica *replica,
+                               const struct topic *topic, int32_t partition)
+{
+    return lane_host_inspect(lane_host_get(route, replica, topic, partition));
+}
+
+static struct lane_host *route_lane(const struct route_append *append)
+{
+    return lane_host_get(append->route, append->replica, append->topic,
+                         append->partition);
+}
+
 static void route_admitted(struct gate_admission *admission)
 {
     struct route_append *append =
         container_of(admission, struct route_append, admission);
 
     if (admission->err == ERR_NONE) {
-        lane_host_take(lane_host_get(append), append);
+        lane_host_take(route_lane(append), append);
         return;
     }
     if (admission->err == ERR_NOT_ENOUGH_REPLICAS &&
         replica_leads(append->replica)) {
-        lane_host_note_refusal(lane_host_get(append));
+        lane_host_note_refusal(route_lane(append));
     }
     append->err = admission->err;
     call_return(&append->call);
@@ -163,7 +175,7 @@ static void route_run(struct call *call)
     } else if (append->gate_request != NULL) {
         route_admit(append);
     } else {
-        lane_host_take(lane_host_get(append), append);
+        lane_host_take(route_lane(append), append);
     }
 }
 

@@ -39,6 +39,19 @@ void route_close(struct route *route);
  * done within two seconds, perhaps at once. */
 void route_drain(struct route *route, void (*done)(void *arg), void *arg);
 
+/* What a lane may still store. The numbers travel between brokers. */
+enum route_quiet {
+    ROUTE_OPENING,     /* it has not read its journal yet */
+    ROUTE_HALF_STORED, /* a retry would follow the receipt of a recent batch */
+    ROUTE_BUSY,        /* it works on a batch */
+    ROUTE_IDLE,
+};
+
+/* The loop of the replica, which leads. Also opens the lane and asks its homes
+ * about earlier batches, so a later call may know more. */
+enum route_quiet route_inspect(struct route *route, struct replica *replica,
+                               const struct topic *topic, int32_t partition);
+
 /* For files of plugin/route/. */
 int32_t route_node_id(const struct route *route);
 struct mesh *route_mesh(const struct route *route);

@@ -73,6 +73,7 @@ struct admin_options {
     struct plugin_errors *plugin_errors;
     struct workers *workers;
     struct queues *queues;
+    struct repartitions *repartitions;
     struct topic_create_defaults topic_defaults;
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */
     const struct request_counts *counts; /* one for each loop */

@@ -6,6 +6,7 @@
  *   steps_confirm_start: every broker runs the plugins */
 #include "server/admin/admin.h"
 #include "server/admin/steps_read.h"
+#include "server/repartition/repartition.h"
 #include "server/workers/workers.h"
 #include "config/apply/steps_confirm.h"
 #include "config/apply/steps_log.h"
@@ -25,6 +26,7 @@ struct steps {
     struct env *env;
     struct steps_run run;
     struct steps_confirm confirm;
+    struct repartition_user user;
     size_t told; /* rows */
     struct env_timer alive;
     int64_t told_ms;
@@ -62,6 +64,20 @@ static void steps_say_alive(struct env_timer *timer)
     (void)ADMIN_ROW(steps->call, JSON_NUMBER("running", steps->run.running));
     (void)admin_send_rows(steps->call);
     env_timer_set(steps->env, timer, STEPS_ALIVE_MS);
+}
+
+static bool steps_tell_barrier(struct repartition_user *user,
+                               const struct topic *topic)
+{
+    struct admin_call *call = container_of(user, struct steps, user)->call;
+    const struct barrier *barrier = topic->barrier;
+
+    (void)ADMIN_ROW(call, JSON_TEXT("changing", topic->name),
+                    JSON_WORD("phase", barrier_phase_name(barrier->phase)),
+                    JSON_TEXTS("readers", barrier->awaited.items,
+                               (size_t)barrier->awaited.count),
+                    JSON_TEXT("problem", barrier->problem));
+    return admin_send_rows(call);
 }
 
 static void steps_end(struct steps *steps)
@@ -155,12 +171,18 @@ static void steps_start(struct admin_call *call)
         .options = {.controller = options->controller,
                     .plugins = options->plugins,
                     .net = options->net,
-                    .topic_defaults = options->topic_defaults},
+                    .topic_defaults = options->topic_defaults,
+                    .change_in_order = repartition_step,
+                    .change_in_order_arg = &steps->user},
         .arena = &call->arena,
         .progress = steps_tell,
         .done = steps_finish};
+    steps->user = (struct repartition_user){.all = options->repartitions,
+                                            .progress = steps_tell_barrier};
     if (steps_read(call->request, admin_author(call), &call->arena, &run->steps,
-                   &run->count, &why) != ERR_NONE) {
+                   &run->count, &why) != ERR_NONE ||
+        steps_read_order(call->request, &call->arena, &steps->user, &why) !=
+            ERR_NONE) {
         admin_fail(call, "%s", why.text);
         return;
     }
@@ -240,8 +262,9 @@ const struct admin_verb admin_steps_verbs[] = {
      "does not carry them out over a later change.",
      steps_note_config, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER},
     {"apply",
-     "Does the steps of a plan: steps, an array. Answers with a row for each: "
-     "its error, or null.",
+     "Does the steps of a plan: steps, an array; for keep_order also wait_ms "
+     "and "
+     "ignored_groups. Answers with a row for each: its error, or null.",
      steps_start, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"plugin.load",
      "Tests whether this broker can load a plugin: topic, partitions, stage, "

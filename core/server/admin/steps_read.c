@@ -364,6 +364,36 @@ enum err steps_read(const struct jsontree *request, struct author by,
     return err;
 }
 
+enum err steps_read_order(const struct jsontree *request, struct arena *arena,
+                          struct repartition_user *out, struct why *why)
+{
+    struct members members = {
+        .object = request, .arena = arena, .path = "request", .why = why};
+    const struct jsontree *groups =
+        members_find(&members, "ignored_groups") == NULL
+            ? NULL
+            : members_kind(&members, "ignored_groups", JSONTREE_ARRAY,
+                           "an array of groups");
+    struct str *names =
+        arena_array(arena, members_count(groups), sizeof(*names));
+
+    out->wait_ms = members_find(&members, "wait_ms") == NULL
+                       ? BARRIER_WAIT_MS
+                       : (int32_t)members_number(&members, "wait_ms", 1,
+                                                 BARRIER_WAIT_MS_MAX);
+    out->ignored.items = names;
+    for (const struct jsontree *at = groups == NULL ? NULL : groups->first;
+         at != NULL; at = at->next) {
+        if (at->kind != JSONTREE_TEXT ||
+            out->ignored.count == BARRIER_IGNORED_MAX) {
+            members_refuse(&members, "ignored_groups", "at most 1000 texts");
+            break;
+        }
+        names[out->ignored.count++] = at->text;
+    }
+    return members.err;
+}
+
 enum err steps_read_load(const struct jsontree *request, struct arena *arena,
                          struct plugin_preflight *out, struct why *why)
 {

@@ -14,6 +14,7 @@
 #include "plugin/attach/plugin_preflight.h"
 #include "base/jsontree.h"
 #include "config/apply/step.h"
+#include "server/repartition/repartition.h"
 
 /* Reads request.steps, and gives each the author `by`.
  * Texts are borrowed from the request, the rest is in the arena. One step that
@@ -27,5 +28,12 @@ MUST_USE enum err steps_read_load(const struct jsontree *request,
                                   struct arena *arena,
                                   struct plugin_preflight *out,
                                   struct why *why);
+
+/* Reads the optional members "wait_ms" and "ignored_groups" of the same
+ * request as steps_read(), with the same errors. */
+MUST_USE enum err steps_read_order(const struct jsontree *request,
+                                   struct arena *arena,
+                                   struct repartition_user *out,
+                                   struct why *why);
 
 #endif

@@ -12,6 +12,8 @@
  * Other clients would ignore that list. So for a topic with
  * tidemark.committed.only, fetch_view.c removes the aborted batches for them.
  *
+ * While a topic with keep_order changes, consumers stop at its barrier.
+ *
  * An error of a partition is a field of the answer and ends the wait. None
  * begins while memory is over its limit: the answer may be empty. What a
  * session's client knows already is left out of the answer.
@@ -312,6 +314,9 @@ void fetch_note_ends(struct fetch_item *item)
 {
     /* In this order, the first is not above the second. */
     item->stable_offset = replica_last_stable_offset(item->replica);
+    if (!item->is_paused) { /* a barrier looks like an open transaction */
+        item->stable_offset = MIN(item->stable_offset, item->limit);
+    }
     item->high_watermark = item->hides_uncommitted
                                ? item->stable_offset
                                : replica_high_watermark(item->replica);
@@ -324,6 +329,9 @@ static uint64_t fetch_count_bytes(const struct fetch_item *item,
     int64_t offset = item->scan == NULL ? item->wish->fetch_offset
                                         : fetch_view_next_offset(item);
 
+    if (offset >= item->limit) {
+        return 0;
+    }
     limit = MIN(limit, (uint64_t)MAX(item->wish->max_bytes, 1));
     return fetch_is_stable(item) ? log_stable_bytes(log, offset, limit)
                                  : log_readable_bytes(log, offset, limit);
@@ -335,6 +343,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     const struct fetch_session_partition *wish = item->wish;
     struct lookup_topic named = fetch_topic(item);
     struct lookup_partition found = {0};
+    const struct barrier *barrier;
     struct log *log;
 
     item->high_watermark = -1;
@@ -357,6 +366,9 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     }
     item->replica = found.replica;
     item->is_view = found.view != NULL;
+    barrier = lookup_barrier(f->r, found.topic);
+    item->limit = barrier_limit(barrier, wish->partition);
+    item->is_paused = barrier_pauses(barrier);
     item->hides_uncommitted =
         lookup_is_committed_only(f->r, found.topic) && !fetch_is_committed(f);
     item->topic_id = item->is_view ? found.view->id : found.topic->id;
@@ -460,6 +472,10 @@ static bool fetch_watch(struct fetch_item *item)
     waiter->wake = fetch_wake;
     if (item->is_unsettled) {
         return replica_wait_settled(item->replica, waiter);
+    }
+    if (!item->is_paused && item->stable_offset >= item->limit) {
+        /* The replica also wakes its waiters when the barrier goes. */
+        return replica_wait(item->replica, waiter, INT64_MAX);
     }
     return fetch_is_stable(item)
                ? replica_wait_stable(item->replica, waiter,

@@ -5,11 +5,30 @@
 #include "server/api/fetch_private.h"
 
 #include "plugin/render/render_view.h"
+#include "storage/log/log_headers.h"
 #include "storage/log/log_txn.h"
 
 /* After so long, an answer leaves the other cold partitions to the next Fetch.
  * Otherwise many consumers on a slow disk would all run into their timeouts. */
 enum { FETCH_LOAD_MS = 1000 };
+
+/* Ends the range before the first batch that reaches beyond the limit. */
+static enum err fetch_load_cut(struct log_range *range, int64_t limit)
+{
+    struct log_headers walk;
+    struct batch_header h;
+    uint32_t bytes = 0;
+    enum err err;
+
+    log_headers_init(&walk, range);
+    while ((err = log_headers_next(&walk, &h)) == ERR_NONE &&
+           h.base_offset < limit) {
+        bytes = walk.next;
+        range->end_offset = batch_last_offset(&h) + 1;
+    }
+    range->bytes = bytes;
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
 
 static void fetch_load_run(struct log_job *job)
 {
@@ -25,12 +44,17 @@ static void fetch_load_run(struct log_job *job)
     } else if (f->load.is_stable) {
         err = log_read_stable(job->log, want.offset, want.max_bytes,
                               want.whole_first, &item->range, &item->aborted);
-        err = err ? err : fetch_aborted_order(item);
     } else {
         err = log_read(job->log, want.offset, want.max_bytes, want.whole_first,
                        &item->range);
     }
-    if (err) {
+    if (!err && f->load.limit != INT64_MAX) {
+        err = fetch_load_cut(&item->range, f->load.limit);
+    }
+    if (!err && item->scan == NULL && f->load.is_stable) {
+        err = fetch_aborted_order(item);
+    }
+    if (err || item->range.bytes == 0) {
         fetch_read_drop(item);
     }
     f->load.err = err;
@@ -76,12 +100,18 @@ bool fetch_load(struct fetch_item *item, struct fetch_want want, enum err *err)
 
     /* During the wait, the topic may have been replaced, cut or altered. */
     if (load->is_ready && load->job.log == log && load->leader_epoch == epoch &&
-        load->is_stable == fetch_is_stable(item)) {
+        load->is_stable == fetch_is_stable(item) &&
+        load->limit == item->limit) {
         load->is_ready = false;
         *err = load->err;
         return true;
     }
     fetch_load_discard(f);
+    if (want.offset >= item->limit) {
+        *err = ERR_NONE;
+        return true;
+    }
+    load->limit = item->limit;
     load->job.log = log;
     load->job.run = fetch_load_run;
     load->job.done = fetch_load_done;

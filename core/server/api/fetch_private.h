@@ -38,6 +38,9 @@ struct fetch_item {
     int64_t high_watermark;
     int64_t stable_offset;
     int64_t log_start;
+    int64_t limit;  /* barrier_limit(): it gets no record from here on */
+    bool is_paused; /* the limit is not a barrier yet, and clients never see it
+                     */
     int32_t diverging_epoch; /* -1: the client's log is a prefix of ours */
     int64_t diverging_end;
     struct log_range range;
@@ -60,6 +63,7 @@ struct fetch_load {
     struct log_job job;
     struct fetch_want want;
     int32_t leader_epoch;
+    int64_t limit; /* of the item */
     bool is_stable;
     bool is_ready; /* a reader thread has finished, and the result is unused */
     enum err err;

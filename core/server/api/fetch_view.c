@@ -95,7 +95,8 @@ int64_t fetch_view_next_offset(const struct fetch_item *item)
 /* How far the reader may read. */
 static int64_t fetch_view_log_end(const struct fetch_item *item)
 {
-    return fetch_is_stable(item) ? item->stable_offset : item->high_watermark;
+    return MIN(item->limit, fetch_is_stable(item) ? item->stable_offset
+                                                  : item->high_watermark);
 }
 
 static struct fetch_views *fetch_view_new_views(struct fetch *f)

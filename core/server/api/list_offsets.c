@@ -110,7 +110,9 @@ static void list_offsets_add_search(struct list_offsets_item *item,
 
 /* Answers what can be answered at once, or leaves a search in item->log. */
 static enum err list_offsets_answer(struct list_offsets_item *item,
-                                    struct replica *replica)
+                                    struct replica *replica,
+                                    const struct barrier *barrier,
+                                    int32_t partition)
 {
     struct log *log = replica_log(replica);
     int64_t end = item->is_committed ? replica_last_stable_offset(replica)
@@ -119,7 +121,11 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     item->found = (struct log_found){-1, -1, -1};
     switch (item->timestamp) {
     case LIST_LATEST:
-        item->found.offset = end;
+        item->found.offset =
+            barrier_pauses(barrier)
+                ? end
+                : MAX(MIN(end, barrier_limit(barrier, partition)),
+                      replica_start_offset(replica));
         item->found.leader_epoch = replica_leader_epoch(replica);
         return ERR_NONE;
     case RECORDS_END_TIMESTAMP:
@@ -206,7 +212,9 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         /* Lag includes open transactions, as it does for any topic. */
         item->is_committed |= lookup_is_committed_only(list->r, found.topic) &&
                               in->timestamp != RECORDS_END_TIMESTAMP;
-        err = list_offsets_answer(item, found.replica);
+        err = list_offsets_answer(item, found.replica,
+                                  lookup_barrier(list->r, found.topic),
+                                  in->partition_index);
     }
     return err;
 }
@@ -307,7 +315,7 @@ static void list_offsets_locate_run(struct call *call)
             item->found.offset = lag_view_position(
                 node->controller, node->replicas,
                 &(struct lag_view_place){list->body.group_id, item->view_id,
-                                         item->out->partition_index});
+                                         item->out->partition_index, 0});
         }
     }
     call_return(call);

@@ -5,6 +5,7 @@
 #include "base/must.h"
 #include "cluster/replica/replicas.h"
 #include "metadata/model/mirror_core.h"
+#include "wire/own_clients.h"
 
 const struct topic *lookup_topic(const struct api_request *r,
                                  const struct lookup_topic *named)
@@ -46,6 +47,15 @@ bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic)
 {
     return topic->settings.committed_only && !lookup_is_by_mirror(r);
+}
+
+const struct barrier *lookup_barrier(const struct api_request *r,
+                                     const struct topic *topic)
+{
+    return barrier_is_over(topic->barrier) || lookup_is_by_mirror(r) ||
+                   str_eq(r->client_id, STR_LIT(OWN_CLIENT_SQL))
+               ? NULL
+               : topic->barrier;
 }
 
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)

@@ -35,6 +35,11 @@ bool lookup_is_by_mirror(const struct api_request *r);
 bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic);
 
+/* The barrier at which this client must stop; NULL: none. Mirrors and SQL read
+ * on, because they process nothing in order. */
+const struct barrier *lookup_barrier(const struct api_request *r,
+                                     const struct topic *topic);
+
 /* Topic and partition as one run of bytes, for a map. A name that is too long
  * for a topic equals only itself, not a repetition in the request. */
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition);

@@ -382,6 +382,7 @@ static void broker_open_admin(struct server *server)
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
         .queues = server->queues,
+        .repartitions = server->repartitions,
         .workers = server->workers,
         .scrub = server->scrub,
         .history = server->history,
@@ -541,6 +542,8 @@ static void broker_metadata_ready(void *arg,
         queues_open(&(struct queue_options){server->loops, server->controller,
                                             server->replicas, server->route},
                     &server->budget);
+    server->repartitions = repartitions_open(&(struct repartitions_options){
+        server->loops, server->controller, server->replicas, server->route});
     server->scrub = scrub_open(&(struct scrub_options){
         .controller = server->controller,
         .replicas = server->replicas,

@@ -26,6 +26,7 @@
 #include "plugin/route/route.h"
 #include "storage/producer/producer_memory.h"
 #include "server/queue/queues.h"
+#include "server/repartition/repartition.h"
 #include "coordinator/txn/txn.h"
 
 #include <time.h>
@@ -64,6 +65,7 @@ struct server {
     struct route *route;
     struct producer_memory producer_memory;
     struct queues *queues;
+    struct repartitions *repartitions;
     struct workers *workers;
     struct admin *admin; /* NULL: there is no socket */
     struct admin_options admin_options;

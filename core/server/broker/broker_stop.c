@@ -199,9 +199,15 @@ static void broker_scrub_closed(void *arg)
     queues_close(((struct server *)arg)->queues, broker_queues_closed, arg);
 }
 
-static void broker_activity_closed(void *arg)
+static void broker_repartitions_closed(void *arg)
 {
     scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
+}
+
+static void broker_activity_closed(void *arg)
+{
+    repartitions_close(((struct server *)arg)->repartitions,
+                       broker_repartitions_closed, arg);
 }
 
 static void broker_admin_closed(void *arg)
@@ -258,6 +264,7 @@ void broker_stop_clients(struct server *server)
     admin_http_stop(server->http);
     console_stop(server->console);
     queues_stop(server->queues);
+    repartitions_stop(server->repartitions);
     txn_stop(server->txn);
     coordinator_stop(server->coordinator);
     net_close(server->net, STOP_GRACE_MS, broker_net_closed, server);

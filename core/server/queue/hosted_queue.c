@@ -198,6 +198,8 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
         hosted_queue_touch(queue);
     }
     queue->end = queue_source_end(out, &group->settings);
+    queue->limit =
+        barrier_limit(out->topic->barrier, queue->writer.place.partition);
     return ERR_NONE;
 }
 

@@ -537,7 +537,9 @@ static struct read_run *read_begin(struct queue_read *read,
     if (read->kind == QUEUE_READ_NEW) {
         int64_t least =
             topic_is_view(source->named) ? READ_VIEW_OFFSETS_MIN : 1;
-        int64_t end = queue_source_end(source, read->settings);
+        int64_t end =
+            MIN(queue_source_end(source, read->settings),
+                barrier_limit(source->topic->barrier, read->place->partition));
         int64_t count = MIN(MAX(read->max_records, least), end - read->from);
 
         run->fresh.first = read->from;

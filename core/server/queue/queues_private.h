@@ -72,6 +72,7 @@ struct hosted_queue {
     uint64_t image_index;       /* of the core's settings */
     uint64_t plugins;           /* queue_source_plugins() */
     int64_t end;                /* of the readable log, at the last refresh */
+    int64_t limit;              /* barrier_limit(), likewise */
     bool is_busy;               /* with a load or a write */
     int32_t reads;              /* under way */
     struct share_request *scanner;  /* whose scan counts; may be NULL */

@@ -52,9 +52,10 @@ static int64_t share_delivery_new_room(const struct hosted_queue *queue)
 
 static bool share_delivery_can_scan(const struct hosted_queue *queue)
 {
-    return queue->scanner == NULL && (queue_has_unrouted(queue->core) ||
-                                      (queue_next(queue->core) < queue->end &&
-                                       share_delivery_new_room(queue) > 0));
+    return queue->scanner == NULL &&
+           (queue_has_unrouted(queue->core) ||
+            (queue_next(queue->core) < MIN(queue->end, queue->limit) &&
+             share_delivery_new_room(queue) > 0));
 }
 
 /* Scans also when some records are ready, but too few to fill the answer.

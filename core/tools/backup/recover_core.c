@@ -688,6 +688,33 @@ static enum err rewrite_holds(struct rewrite *r)
     return err;
 }
 
+/* The logs may end before a barrier, and its apply is gone. */
+static enum err rewrite_barriers(struct rewrite *r)
+{
+    enum err err = ERR_NONE;
+    struct topic *topic;
+
+    for (size_t at = 0; !err && topics_next(&r->state->topics, &at, &topic);) {
+        const struct barrier *barrier = topic->barrier;
+
+        if (!barrier_is_over(barrier)) {
+            err = rewrite_apply(
+                r, &(struct command){
+                       .type = COMMAND_CHANGE_BARRIER,
+                       .change_barrier = {
+                           .topic_id = topic->id,
+                           .change = barrier->change,
+                           .phase = barrier->phase == BARRIER_DRAIN
+                                        ? BARRIER_EXPIRED
+                                        : BARRIER_CANCELLED,
+                           .problem =
+                               STR_LIT("the cluster was restored or recovered"),
+                           .at_ms = barrier->since_ms}});
+        }
+    }
+    return err;
+}
+
 /* A broker can be unregistered only while it has no replica, so the offline
  * partitions get theirs back afterwards. */
 static enum err rewrite_members(struct rewrite *r)
@@ -727,6 +754,7 @@ enum err recover_core_apply(struct state *state,
     err = rewrite_members(&r);
     err = err ? err : rewrite_defaults(&r);
     err = err ? err : rewrite_holds(&r);
+    err = err ? err : rewrite_barriers(&r);
     err = err ? err : rewrite_transactions(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);

@@ -7,7 +7,10 @@
 #include "tools/plan/apply_send.h"
 
 #include "base/memtext.h"
+#include "base/streams.h"
+#include "base/units.h"
 #include "tools/client/ask.h"
+#include "base/array.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -15,6 +18,7 @@
 #include "config/plan/plan_steps.h"
 #include "config/plan/plan_wait_core.h"
 #include <stdio.h>
+#include <unistd.h>
 
 enum {
     /* A request ends behind this: the broker reads it in one turn, which takes
@@ -33,7 +37,8 @@ struct apply_batch {
     size_t count;
     size_t told;
     struct plan_unapplied failed;
-    struct map skipped; /* ids of brokers that were warned of */
+    struct map skipped;  /* ids of brokers that were warned of */
+    struct map progress; /* the last line of each changing topic, from mem_ */
 };
 
 static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
@@ -56,6 +61,36 @@ static void apply_warn_of_broker(struct apply_batch *batch, int64_t broker_id)
     }
 }
 
+/* Prints a line when a topic with keep_order waits for something new. */
+static void apply_show_barrier(struct apply_batch *batch,
+                               const struct jsontree *row)
+{
+    struct str topic = jsontree_member(row, "changing")->text;
+    struct barrier barrier = {.problem = jsontree_member(row, "problem")->text};
+    const char *before = map_find(&batch->progress, topic);
+    struct arena arena = {0};
+    struct str *names = NULL;
+    struct str text;
+
+    for (const struct jsontree *at = jsontree_member(row, "readers")->first;
+         at != NULL; at = at->next) {
+        *ARRAY_PUSH_LEAN(&arena, names, barrier.awaited.count) = at->text;
+    }
+    barrier.awaited.items = names;
+    if (barrier_phase_find(jsontree_member(row, "phase")->text,
+                           &barrier.phase)) {
+        text = barrier_describe(&barrier, &arena);
+        if (before == NULL || strcmp(before, text.ptr) != 0) {
+            if (isatty(STDERR_FILENO)) {
+                streams_clear_line();
+            }
+            fprintf(stderr, "%.*s: %s\n", STR_ARG(topic), text.ptr);
+            mem_free(map_put(&batch->progress, topic, str_dup(text)));
+        }
+    }
+    arena_reset(&arena);
+}
+
 /* ask()'s row. Other rows only say that the broker works on. */
 static void apply_row(void *arg, const struct jsontree *row, struct str text)
 {
@@ -65,6 +100,9 @@ static void apply_row(void *arg, const struct jsontree *row, struct str text)
     (void)text;
     if (skipped >= 0) {
         apply_warn_of_broker(batch, skipped);
+    }
+    if (jsontree_member(row, "changing")->text.len > 0) {
+        apply_show_barrier(batch, row);
     }
     if (row->first != NULL && str_eq(row->first->name, STR_LIT("step")) &&
         row->first->next != NULL && batch->told < batch->count) {
@@ -116,6 +154,39 @@ static bool apply_add_step(struct apply_batch *batch,
     return true;
 }
 
+/* False: the flag is not a duration within the limit. */
+static bool apply_read_wait(const struct args *args, int64_t *wait_ms)
+{
+    return units_duration(str_of(args_value(args, "wait")), wait_ms) &&
+           *wait_ms >= 1000 && *wait_ms <= BARRIER_WAIT_MS_MAX;
+}
+
+enum err apply_send_check(const struct args *args, struct why *why)
+{
+    int64_t wait_ms;
+
+    return !args_has(args, "wait") || apply_read_wait(args, &wait_ms)
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID,
+                         "--wait needs a duration from 1s to 1h, such as 5m");
+}
+
+static void apply_write_order(const struct args *args, struct json *request)
+{
+    size_t count = 0;
+    const char *const *groups = args_values(args, "ignore-group", &count);
+    struct json list = jsonwrite_array(request, "ignored_groups");
+    int64_t wait_ms;
+
+    for (size_t i = 0; i < count; i++) {
+        JSON_ADD(&list, JSON_TEXT(NULL, str_of(groups[i])));
+    }
+    jsonwrite_end(&list);
+    if (args_has(args, "wait") && apply_read_wait(args, &wait_ms)) {
+        JSON_ADD(request, JSON_NUMBER("wait_ms", wait_ms));
+    }
+}
+
 /* Adds the item to the request if it is a step. False: it needs a new request.
  */
 static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
@@ -128,6 +199,7 @@ static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
         batch->request =
             JSON_BEGIN(batch->text.out, JSON_WORD("verb", "apply"));
         ask_write_author(&batch->request);
+        apply_write_order(batch->send->args, &batch->request);
         batch->steps = jsonwrite_array(&batch->request, "steps");
     }
     is_done = !plan_step_write(item, memtext_open(&step)) ||
@@ -199,6 +271,8 @@ enum err apply_send(const struct apply_send *send, struct why *why)
     struct apply_batch batch = {.send = send,
                                 .failed.cause = PLAN_REQUEST_FAILED};
     struct apply_link *links = apply_link_topics(plan);
+    struct str topic;
+    void *line;
     enum err err = ERR_NONE;
 
     batch.items = (const struct plan_item **)mem_alloc(plan->count *
@@ -215,6 +289,10 @@ enum err apply_send(const struct apply_send *send, struct why *why)
     mem_free(links);
     plan_unapplied_clear(&batch.failed);
     map_fini(&batch.skipped);
+    for (size_t at = 0; map_next(&batch.progress, &at, &topic, &line);) {
+        mem_free(line);
+    }
+    map_fini(&batch.progress);
     return err;
 }
 

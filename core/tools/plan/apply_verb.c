@@ -249,10 +249,14 @@ static int apply_end(const struct apply *apply, struct arena *arena)
 
 /* policy_order_core.h says which changes of security come before the topics. */
 static int apply_run(const char *folder, const struct plan *plan,
-                     struct apply *apply, struct arena *arena)
+                     struct apply *apply, const struct args *args)
 {
-    struct apply_send send = {
-        .folder = folder, .plan = plan, .told = apply_told, .arg = apply};
+    struct arena *arena = args->arena;
+    struct apply_send send = {.folder = folder,
+                              .plan = plan,
+                              .args = args,
+                              .told = apply_told,
+                              .arg = apply};
     const struct policy_plan *policy = &plan->policy;
     struct policy_plan early =
         policy_order_slice(policy, 0, policy->early_count);
@@ -371,8 +375,8 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
     if (apply.count == 0) {
         apply_policy(planned->folder, &planned->plan->policy, &apply);
     } else if (apply_agree(cli, planned, &apply)) {
-        cli_take_code(cli, apply_run(planned->folder, planned->plan, &apply,
-                                     cli->args->arena));
+        cli_take_code(
+            cli, apply_run(planned->folder, planned->plan, &apply, cli->args));
     }
     apply_check_blocked(cli, planned->plan, "--yes also");
 }
@@ -400,8 +404,7 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
         return;
     }
     if (apply.count > 0) {
-        cli_take_code(cli,
-                      apply_run(cli->place, &file->plan, &apply, args->arena));
+        cli_take_code(cli, apply_run(cli->place, &file->plan, &apply, args));
     } else {
         apply_policy(cli->place, &file->plan.policy, &apply);
     }
@@ -423,7 +426,9 @@ int apply_verb(const struct args *args)
     struct cli cli = {.args = args};
     struct planned planned;
 
-    if (args->operand_count > 0) {
+    if (apply_send_check(args, &cli.why)) {
+        cli_misuse(&cli, "%s", cli.why.text);
+    } else if (args->operand_count > 0) {
         apply_file(&cli, args->operands[0]);
     } else if ((args_has(args, "dry-run") || cli_require_terminal(&cli, "")) &&
                planned_open(&cli, &planned)) {

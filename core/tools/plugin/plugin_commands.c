@@ -1,6 +1,7 @@
 /* plugin_commands.c - the table of `tidemark plugin`. */
 #include "tools/cli/cli_options.h"
 #include "tools/plugin/plugin_verb.h"
+#include "tools/plan/apply_send.h"
 
 #define PLUGIN_JSON                                                            \
     {                                                                          \
@@ -147,6 +148,7 @@ static const struct args_option plugin_rollback_options[] = {
     {"change", "N", "go to the result of this change in `plugin history`"},
     {"topic", "TOPIC", "only for this topic"},
     {"group", "PATTERN", "only for these groups, as in config.lua"},
+    APPLY_ORDER_OPTIONS,
     {"dry-run", NULL, "only show what would change"},
     {"yes", NULL, "do not ask"},
     CLI_DATA,

@@ -40,6 +40,7 @@ static void rollback_send(struct cli *cli, const struct rollback *rollback)
     struct rollback_tally tally = {.is_json = args_has(rollback->args, "json")};
     const struct apply_send send = {.folder = cli->place,
                                     .plan = &rollback->plan,
+                                    .args = rollback->args,
                                     .told = rollback_told,
                                     .arg = &tally};
     size_t count = rollback->plan.count;
@@ -85,6 +86,9 @@ int plugin_verb_rollback(const struct args *args)
     rollback.wish.change = cli_number(&cli, "change", 1, INT64_MAX, 0);
     if (rollback.wish.generation > 0 && rollback.wish.change > 0) {
         cli_misuse(&cli, "give --generation or --change, not both");
+    }
+    if (apply_send_check(args, &cli.why)) {
+        cli_misuse(&cli, "%s", cli.why.text);
     }
     if (stored_plugin_open(&cli, true, &stored)) {
         if (cli_check(&cli, rollback_plan(&rollback, &cli.why))) {
