@@ -79,6 +79,9 @@ static enum err barriers_begin(struct state_step *step,
                           .index = (int64_t)result->index,
                           .since_ms = c->at_ms,
                           .wait_ms = c->wait_ms,
+                          .ends = topic->barrier == NULL
+                                      ? (struct barrier_ends){0}
+                                      : topic->barrier->ends,
                           .ignored = {c->ignored, c->ignored_count}});
     return ERR_NONE;
 }

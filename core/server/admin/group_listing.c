@@ -26,6 +26,8 @@ static struct group_listed *listing_add(struct group_listing *o,
         topics_resolve(&listing_state(o)->topics, topic)->id, partition);
     const struct offset *committed = offsets_find(
         &listing_state(o)->offsets, o->group_id, topic->id, partition);
+    const struct barrier *barrier =
+        topics_resolve(&listing_state(o)->topics, topic)->barrier;
     struct group_listed *item = &o->items[o->count];
 
     *item = (struct group_listed){
@@ -38,6 +40,7 @@ static struct group_listed *listing_add(struct group_listing *o,
         .first = -1,
         .end = -1,
         .stable = -1,
+        .barrier = barrier == NULL ? 0 : barrier_end(barrier->ends, partition),
         .found = -1,
         .before = -1};
     if (replica != NULL && replica_is_settled(replica)) {

@@ -88,6 +88,7 @@ static bool listing_row(struct admin_call *call)
         JSON_NUMBER_OR_NULL("end", item->end),
         JSON_IF(item->stable < item->end,
                 JSON_NUMBER_OR_NULL("stable", item->stable)),
+        JSON_IF(item->barrier > 0, JSON_NUMBER("barrier", item->barrier)),
         JSON_IF(o->time != NULL, JSON_NUMBER_OR_NULL("found", item->found)),
         JSON_IF(o->undo, JSON_NUMBER_OR_NULL("before", item->before)));
     return true;

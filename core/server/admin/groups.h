@@ -14,6 +14,7 @@ struct group_listed {
     int64_t first;
     int64_t end;
     int64_t stable;  /* the last stable offset */
+    int64_t barrier; /* where keep_order last switched; 0: it never has */
     int64_t found;   /* the first record at or after the time */
     int64_t before;  /* the last change of the group's offsets */
     struct log *log; /* pinned; NULL: nothing is searched in it */

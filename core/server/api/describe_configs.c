@@ -11,6 +11,7 @@
 #include "server/api/lookup.h"
 #include "server/api/mirror_masks.h"
 #include "server/api/mirror_placement.h"
+#include "server/api/order_config.h"
 #include "server/api/view_configs.h"
 #include "metadata/model/mirror_core.h"
 
@@ -52,6 +53,9 @@ static void describe_configs_topic(struct view_configs *views,
         .overrides_count = source->overrides_count,
         .topic = topic,
         .extras = {view_configs_find(views, topic, ask)}};
+    if (str_is_null(shown.extras[0].name)) {
+        shown.extras[0] = order_config_find(r, topic, ask);
+    }
     if (str_is_null(shown.extras[0].name) && lookup_is_by_mirror(r)) {
         shown.extras[0].name = STR_LIT(TOPIC_MASKS);
         shown.extras[0].value = mirror_masks_describe(r, topic->serializers);

@@ -62,6 +62,7 @@ enum problem_kind {
     PROBLEM_SEAL_KEY,    /* seal.key is missing or damaged */
     PROBLEM_TRANSACTION, /* one holds consumers back; too many ids */
     PROBLEM_PRODUCERS,   /* some wait for limits.producer_memory */
+    PROBLEM_ORDER,       /* a barrier of keep_order has expired */
     PROBLEM_GROUPS,      /* limits.groups is nearly reached */
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
@@ -140,6 +141,7 @@ void problems_find_lost_seal_key(struct problems *problems);
 void problems_find_slow_transactions(struct problems *problems);
 void problems_find_many_transactional_ids(struct problems *problems);
 void problems_find_waiting_producers(struct problems *problems);
+void problems_find_lost_order(struct problems *problems);
 void problems_find_many_groups(struct problems *problems);
 void problems_find_unconfirmed_leaders(struct problems *problems);
 void problems_find_wrong_clock(struct problems *problems);

@@ -23,8 +23,9 @@ struct ordered {
     struct env_timer timer;
     int64_t deadline_ms;
     int64_t told_ms;
-    bool is_busy; /* with a command */
-    enum err err; /* of the step itself, with its text */
+    uint64_t told; /* the fingerprint of the barrier then */
+    bool is_busy;  /* with a command */
+    enum err err;  /* of the step itself, with its text */
     struct str error;
     struct arena arena;
 };
@@ -128,7 +129,9 @@ static void ordered_wait(struct ordered *own, const struct topic *topic)
     int64_t now_ms = env_now_ms(all->env);
     bool goes_on = !all->is_stopped && now_ms < own->deadline_ms;
 
-    if (goes_on && now_ms - own->told_ms >= ORDERED_TELL_MS) {
+    if (goes_on && (now_ms - own->told_ms >= ORDERED_TELL_MS ||
+                    own->told != barrier_fingerprint(topic->barrier))) {
+        own->told = barrier_fingerprint(topic->barrier);
         own->told_ms = now_ms;
         goes_on = own->user->progress(own->user, topic);
     }

@@ -77,6 +77,7 @@ static void group_change_take(void *arg, const struct jsontree *row,
         .first = jsontree_number(row, "first"),
         .end = jsontree_number(row, "end"),
         .stable = jsontree_number(row, "stable"),
+        .barrier = jsontree_number(row, "barrier"),
         .found = jsontree_number(row, "found"),
         .before = jsontree_number(row, "before"),
         .wanted = -1};
@@ -339,6 +340,26 @@ static void group_change_note_rewind(const struct group_changed *group,
     }
 }
 
+/* Warns once if the group would read across a change of the partitioning. */
+static void group_change_warn_of_order(const struct group_changed *group,
+                                       struct arena *arena, FILE *out)
+{
+    for (const struct group_offset *o = group->offsets; o; o = o->next) {
+        if (o->wanted >= 0 && MAX(o->wanted, o->first) < o->barrier &&
+            (o->committed < 0 || o->wanted < o->committed)) {
+            print_text(
+                out, arena_printf(arena,
+                                  "warning: the keys of topic \"%.*s\" moved "
+                                  "at offset %" PRId64 " of partition %" PRId32
+                                  ", so group \"%.*s\" may get some keys "
+                                  "out of order\n",
+                                  STR_ARG(o->topic), o->barrier, o->partition,
+                                  STR_ARG(group->name)));
+            return;
+        }
+    }
+}
+
 static void group_change_warn(const struct group_change *change, FILE *out)
 {
     for (const struct group_changed *g = change->groups; g; g = g->next) {
@@ -346,6 +367,7 @@ static void group_change_warn(const struct group_change *change, FILE *out)
             group_change_rewinds(g)) {
             group_change_note_rewind(g, change->arena, out);
         }
+        group_change_warn_of_order(g, change->arena, out);
         if (group_change_deletes(change) && !str_is_null(g->pipeline)) {
             print_text(
                 out,

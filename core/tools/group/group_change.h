@@ -16,7 +16,8 @@ struct group_offset {
     int64_t queue_next; /* only of a queue with open records */
     int64_t first;
     int64_t end;
-    int64_t stable; /* where an open transaction begins; -1: none is open */
+    int64_t stable;  /* where an open transaction begins; -1: none is open */
+    int64_t barrier; /* where keep_order last switched; -1: it never has */
     int64_t found;  /* the first record from the time on; -1: none is so late */
     int64_t before; /* the last change of the group's offsets */
     int64_t wanted; /* for the verb to set */

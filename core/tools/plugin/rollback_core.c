@@ -18,9 +18,12 @@ rollback_pick(const struct rollback_wish *wish, const struct attachment *now,
     if (wish->generation == 0) {
         struct attachment after = change->after;
 
-        /* A queue's other settings raise the index, but have no history. */
+        /* These settings raise the index, but have no history. */
         after.queue = now->queue;
-        return (after.index == now->index || now->stage == ATTACHMENT_ROUTER) &&
+        after.keep_order = now->keep_order;
+        after.active_partitions = now->active_partitions;
+        return (after.index == now->index || now->stage == ATTACHMENT_ROUTER ||
+                now->stage == ATTACHMENT_PARTITIONER) &&
                        attachment_is_same(&after, now)
                    ? &change->before
                    : NULL;

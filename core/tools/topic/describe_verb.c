@@ -23,6 +23,7 @@ struct describe {
     struct str view;  /* its definition; null: it is not a view */
     struct str views; /* "a,b" */
     struct mirror_config mirror;
+    struct jsontree *order; /* "tidemark.order"; NULL: it has no partitioner */
     int64_t *first;
     int64_t *end;
     int64_t *bytes; /* SIZES_UNKNOWN: the broker does not tell */
@@ -127,6 +128,25 @@ static void describe_json_labels(struct json *row, const struct describe *d)
              JSON_IF(protect.len > 0, JSON_BOOL("protect", true)));
 }
 
+static void describe_order(const struct jsontree *order)
+{
+    struct str change =
+        jsontree_member(jsontree_member(order, "change"), "text")->text;
+    int64_t active = jsontree_number(order, "active_partitions");
+
+    if (jsontree_member(order, "keep_order")->whole != 0) {
+        puts("  keep_order = true");
+    }
+    if (active > 0) {
+        printf("  active_partitions = %d\n", (int)active);
+    }
+    if (change.len > 0) {
+        fputs("  last change: ", stdout);
+        print_field(stdout, change);
+        fputc('\n', stdout);
+    }
+}
+
 /* The first lines for people. */
 static void describe_title(const struct describe *d)
 {
@@ -149,6 +169,9 @@ static void describe_title(const struct describe *d)
             fputc('\n', stdout);
         }
     }
+    if (d->order != NULL) {
+        describe_order(d->order);
+    }
     if (mirror_is_read_only(d->mirror.state)) {
         printf("  mirror = %.*s (%s, read-only)\n", STR_ARG(d->mirror.name),
                mirror_state_name(d->mirror.state));
@@ -170,6 +193,10 @@ static void describe_json(const struct describe *d, struct arena *arena)
     JSON_ADD(&row, JSON_IF(mirror_is_read_only(d->mirror.state),
                            JSON_TEXT("mirror", d->mirror.name)));
     describe_json_labels(&row, d);
+    for (const struct jsontree *at = d->order == NULL ? NULL : d->order->first;
+         at != NULL; at = at->next) {
+        JSON_ADD(&row, JSON_TREE(at->name.ptr, at));
+    }
     describe_json_views(&row, d, arena);
     describe_json_configs(&row, "configs", &d->configs, CONFIGS_SOURCE_TOPIC);
     describe_json_configs(&row, "broker_configs", &d->configs,
@@ -283,6 +310,13 @@ static enum err describe_ask(struct client *client, struct str name,
         d->views = configs_ask_one(client, name, CONFIGS_VIEWS, arena);
     } else if (!err) {
         d->view = configs_ask_one(client, name, CONFIGS_VIEW, arena);
+    }
+    if (!err &&
+        configs_value(&d->configs, STR_LIT("tidemark.partitioner")).len > 0 &&
+        jsontree_parse(
+            configs_ask_one(client, name, STR_LIT("tidemark.order"), arena),
+            arena, &d->order, NULL)) {
+        d->order = NULL; /* an older broker */
     }
     if (!err) {
         err = sizes_ask(client, d->topic, d->bytes, arena, why);
