@@ -70,12 +70,15 @@ class Reader:
         self.raw, self.group, self.topic = raw, group, topic
         self.joined = group_calls.settle(raw, group, SessionTimeoutMs=600_000)
 
+    def try_commit(self, index, offset):
+        return calls.commit(
+            self.raw, self.group, self.topic, offset, index,
+            MemberId=self.joined["MemberId"],
+            GenerationIdOrMemberEpoch=self.joined["GenerationId"])
+
     def commit(self, *offsets):
         for index, offset in enumerate(offsets):
-            assert calls.commit(
-                self.raw, self.group, self.topic, offset, index,
-                MemberId=self.joined["MemberId"],
-                GenerationIdOrMemberEpoch=self.joined["GenerationId"]) == 0
+            assert self.try_commit(index, offset) == 0
 
     def leave(self):
         group_calls.leave(self.raw, self.group, self.joined)

@@ -13,9 +13,11 @@ import share
 import txn
 from clients import Member
 from launcher import Broker
-from mirrors import Site, starter
+from mirrors import Site, setting, starter
 from ordering import (FIXED, Applying, Load, Reader, barrier, declare, disorder,
                       fixed, put)
+from records import batch
+from secure import BOSS, running
 from waiting import until
 from wire import Connection
 
@@ -23,6 +25,11 @@ pytestmark = pytest.mark.ours
 
 POLICY_VIOLATION = 44
 UPPER = "return { api = 1, on_produce = function() return 'V' end }"
+SLOW = """return function(key, _, _, record)
+  local n = 0
+  for i = 1, key == "s" and 500000 or 0 do n = n + i end
+  return record.partition
+end"""
 SHOWS = "return { api = 1, on_fetch = function() end }"
 
 
@@ -313,6 +320,83 @@ def test_a_barrier_outlives_its_broker_and_its_apply(own, end):
         reader.commit(3, 0)
         barrier(own, "t", "done")
         assert seen(reader.raw, "t", 1) == [0]
+
+
+@pytest.mark.parametrize("end", ["tries", "kill"])
+def test_a_pause_holds_all_clients_and_always_ends(own, end):
+    """A batch that takes its script minutes keeps one lane busy."""
+    def pause():
+        return own.rows("sql", "select log_index, (select high_watermark from "
+                        "partitions where topic = 't' and partition = 1) as hw "
+                        "from barriers where phase = 'pause'")
+
+    def try_within_a_pause():
+        if not (before := pause()):
+            return False
+        with own.connect() as late:
+            late.send("Produce", 9, **calls.to_produce(
+                "t", batch([b"late"], key=b"quick"), partition=1))
+            records, after = seen(raw, "t", 1), pause()
+        if [row["log_index"] for row in after] != [before[0]["log_index"]]:
+            return False
+        assert records == [] and after == before
+        return True
+
+    (own.path / "plugins" / "slow.lua").write_text(SLOW)
+    own.apply(declare("t", 2, "'slow'"))
+    with own.connect() as busy, own.connect() as raw:
+        calls.append(raw, "t", batch([b"v"], key=b"quick"), partition=1)
+        busy.send("Produce", 9, **calls.to_produce(
+            "t", batch([b""] * 60_000, key=b"s"), timeout_ms=600_000))
+        with applying(own, declare("t", 3, "'slow'")) as change:
+            until(try_within_a_pause)
+            if end == "kill":
+                until(pause)
+                own.broker.kill()
+                own.broker.restart()
+            else:
+                assert ("nothing was changed, because partition 0 is still "
+                        "storing a batch") in change.end(code=1)
+    assert barrier(own, "t", "cancelled")["tries"] == 3 or end == "kill"
+    with own.connect() as raw:
+        assert seen(raw, "t", 1)[0] == 0
+        calls.append(raw, "t", batch([b"v"], key=b"quick"), partition=1)
+
+
+def test_a_standby_follows_its_source_and_keeps_order_once_promoted(
+        own, tmp_path, start_broker):
+    own.apply(fixed("t", 0))
+    put(own.connect(), "t")
+    mirror = setting(own.bootstrap)
+    standby = start_site(tmp_path / "standby", start_broker, config=mirror)
+    standby.mirrored("t", lag=0)
+    standby.apply(mirror + fixed("t", 0))
+    own.apply(fixed("t", 2, partitions=3))
+    until(lambda: standby.rows("sql", "select 1 from topics where name = 't' "
+                               "and partitions = 3"))
+    standby.apply(mirror + fixed("t", 2, partitions=3))
+    assert not standby.rows("sql", "select * from barriers")
+    standby.run("mirror", "promote", "old", "--yes")
+    standby.apply(fixed("t", 1, partitions=3))
+    barrier(standby, "t", "done")
+
+
+def test_describe_hides_the_groups_that_its_user_may_not_see():
+    with running() as secure:
+        secure.add_user("shop")
+        secure.run("acl", "allow", "User:shop", "all", "--topic", "t")
+        secure.run("apply", "--yes", "--config", secure.write(declare("t", 1)))
+        with secure.connect(BOSS) as boss, secure.connect("shop") as shop:
+            put(boss, "t")
+            Reader(boss, "secret", "t").commit(0)
+            secure.run("apply", "--yes", "--wait", "1s", "--config",
+                       secure.write(declare("t", 2)), code=1)
+            for user, name in (boss, "secret"), (shop, "(hidden)"):
+                result, = user.call("DescribeConfigs", 4, Resources=[{
+                    "ResourceType": 2, "ResourceName": "t",
+                    "ConfigurationKeys": ["tidemark.order"]}])["Results"]
+                change = json.loads(result["Configs"][0]["Value"])["change"]
+                assert change["readers"] == [name] and name in change["text"]
 
 
 def test_a_restore_drops_the_barrier(own, tmp_path):
