@@ -113,6 +113,23 @@ class Partitioned(Plain):
             parts["partition"] = CUSTOMERS.index(parts["value"]["customer"])
 
 
+class Grown(Partitioned):
+    """It gets its second partition with keep_order, while its reader pauses."""
+
+    @property
+    def partitions(self):
+        needs_compaction = self.case.reader.needs_compaction  # which is refused
+        return 2 if self.case.world.has_paused or needs_compaction else 1
+
+    @property
+    def keys(self):
+        return super().keys + "keep_order = true,"
+
+    def show(self, parts):
+        if self.partitions == 2:
+            super().show(parts)
+
+
 class Masked(Plain):
     """The mask comes with the reader, so the plan tries it on records."""
     may_compact = hides_card = True
@@ -168,5 +185,5 @@ class Copy(Plain):
 
 
 TOPICS = {"plain": Plain, "compacted": Compacted, "partitioner": Partitioned,
-          "mask": Masked, "view": View, "dead_letters": DeadLetters,
-          "copy": Copy}
+          "keep_order": Grown, "mask": Masked, "view": View,
+          "dead_letters": DeadLetters, "copy": Copy}

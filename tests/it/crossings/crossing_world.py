@@ -199,6 +199,7 @@ class World:
     def __init__(self, path, start_broker, rows):
         self.path, self.start_broker, self.sites = path, start_broker, []
         self.has_readers = self.is_paused = self.is_expiring = False
+        self.has_paused = False
         self.all_cases = [Case(self, row, n) for n, row in enumerate(rows)]
         self.reports = {"doctor": "", "log": ""}
         self.upstream = self.start("upstream")
@@ -252,7 +253,7 @@ class World:
         self.each(lambda case: case.reader.catch_up())
 
     def pause(self):
-        self.is_paused = True
+        self.is_paused = self.has_paused = True
         self.apply()
         self.downstream.reload("")
         broker = self.downstream.broker.pid()
