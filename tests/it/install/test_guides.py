@@ -23,7 +23,8 @@ def docs(*names: str) -> list[str]:
 
 WITHOUT_LOGIN = [
     "README.md", TUTORIAL,
-    *docs("command-line", "declaring-topics", "defaults", "consumer-groups"),
+    *docs("command-line", "declaring-topics", "changing-topics", "defaults",
+          "consumer-groups"),
     *(f"plugins/{name}.md" for name in (
         "README", "PARTITIONERS", "SERIALIZERS", "DEAD-LETTERS", "FORMATS",
         "ASSIGNORS", "ROUTERS", "TESTING")),
