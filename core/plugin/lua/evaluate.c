@@ -11,8 +11,6 @@
  * Chunks are named "=#N", N the number of the file: Lua shortens names, and
  * "#N:LINE: " in front of its messages is turned back into a place. All memory
  * that outlives the state is in the arena, so Lua's longjmp loses nothing. */
-#include "base/jsonscan.h"
-#include "base/text.h"
 #include "plugin/lua/evaluate.h"
 #include "base/mem.h"
 #include "plugin/lua/evaluate_private.h"
@@ -141,14 +139,17 @@ bool evaluate_is_lua(lua_State *lua, const char *path)
     return file_kind_is_lua(&file);
 }
 
-/* path: in the arena. */
+/* path, text: in the arena. */
 static void evaluate_push_included(lua_State *lua, const char *path,
                                    struct str text)
 {
+    struct evaluate *e = evaluate_of(lua);
+    struct evaluate_included *file =
+        ARENA_NEW(e->complaints->arena, struct evaluate_included);
     uint64_t hash = evaluate_hash(text);
 
-    (void)map_put(&evaluate_of(lua)->included, str_sub(&hash, sizeof(hash)),
-                  (void *)(uintptr_t)path);
+    *file = (struct evaluate_included){.path = path, .text = text};
+    (void)map_put(&e->included, str_sub(&hash, sizeof(hash)), file);
     lua_pushlstring(lua, text.ptr, text.len);
 }
 
@@ -170,21 +171,10 @@ void evaluate_data(lua_State *lua, const char *path)
 
 void evaluate_json(lua_State *lua, const char *path)
 {
-    struct str text = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX);
-    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
-    struct jsonscan_value value;
-    struct why why;
+    struct str text = evaluate_read(lua, path, EVALUATE_TEXT_BYTES_MAX);
 
     evaluate_count_data(lua, text);
-    if (text_check_utf8(text, str_of(path), 1, &why)) {
-        luaL_error(lua, "%s", why.text);
-    }
-    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
-        luaL_error(lua,
-                   "%s is not JSON at line %d: look for a missing or extra "
-                   "comma, quote or bracket, or a comment",
-                   path, text_line_at(text, (size_t)(scan.at - text.ptr)));
-    }
+    evaluate_json_check(lua, text, path);
     data_file_find_repeats(text, path, evaluate_of(lua)->input->doubts);
     evaluate_push_included(lua, path, text);
 }

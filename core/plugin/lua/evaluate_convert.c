@@ -260,11 +260,11 @@ static void evaluate_opaque(lua_State *lua, const struct evaluate_at *at,
 /* Gives an included text the place of its file. */
 static void evaluate_trace(const struct evaluate *e, struct value *value)
 {
-    uint64_t hash = evaluate_hash(value->text);
-    const char *path = map_find(&e->included, str_sub(&hash, sizeof(hash)));
+    const struct evaluate_included *file =
+        evaluate_find_included(e, value->text);
 
-    if (path != NULL) {
-        value->place = (struct value_place){path, 0};
+    if (file != NULL) {
+        value->place = (struct value_place){file->path, 0};
     }
 }
 

@@ -283,9 +283,9 @@ static int evaluate_include(lua_State *lua)
 /* Raises for a name without a value, with the nearest name that has one. */
 static int evaluate_unknown(lua_State *lua, const char *name)
 {
-    static const char *const own[] = {"env",    "secret", "inline", "include",
-                                      "string", "table",  "math",   "true",
-                                      "false",  "nil"};
+    static const char *const own[] = {
+        "env",  "secret", "inline", "include", "string",     "table",
+        "math", "true",   "false",  "nil",     EVALUATE_JSON};
     struct evaluate *e = evaluate_of(lua);
     const char *names[EVALUATE_NAMES_MAX];
     size_t count = 0;
@@ -380,8 +380,10 @@ static int evaluate_newindex(lua_State *lua)
 {
     bool is_joined = evaluate_is_joined(lua, 2);
 
+    /* Working configs may use the name "json" for their own data. */
     lua_pushvalue(lua, 2);
-    if (lua_rawget(lua, lua_upvalueindex(2)) != LUA_TNIL) {
+    if (lua_rawget(lua, lua_upvalueindex(2)) != LUA_TNIL &&
+        strcmp(lua_tostring(lua, 2), EVALUATE_JSON) != 0) {
         return luaL_error(
             lua, "\"%s\" is a function of config files: choose another name",
             luaL_tolstring(lua, 2, NULL));
@@ -459,6 +461,7 @@ void evaluate_furnish(lua_State *lua)
     lua_rawgeti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
     luaL_setfuncs(lua, functions, 0);
     evaluate_entries_furnish(lua);
+    evaluate_json_furnish(lua);
 
     lua_newtable(lua); /* the environment */
     lua_newtable(lua); /* its metatable */

@@ -16,6 +16,13 @@ struct evaluate_file {
     bool running;
 };
 
+/* A data file that was included; in the arena. */
+struct evaluate_included {
+    const char *path;
+    struct str text;
+    bool has_warning; /* the config has read a field of the text */
+};
+
 /* A run, from its begin to the values. */
 struct evaluate {
     const struct evaluate_input *input; /* borrowed, as are complaints, root */
@@ -29,7 +36,9 @@ struct evaluate {
     int file_count;
     bool lacks_variable; /* env() has complained of one */
     struct map entries;  /* of input->joined: where each was last given */
-    struct map included; /* paths of data files, by the hash of their text */
+    struct map included; /* struct evaluate_included, by the text's hash */
+    const struct evaluate_included *indexed; /* the last with a missing field */
+    size_t json_members;                     /* decoded so far */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */
@@ -88,6 +97,14 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
 /* Adds a doubt for each access that gave only nil. */
 void evaluate_fields_report(const struct evaluate *e);
 
+/* evaluate_json.c: json.decode(), and texts that are used without it. */
+#define EVALUATE_JSON "json"
+/* Adds json to the table of functions on top of the stack, and makes its loops
+ * refuse an included text. MAY_LJMP. */
+void evaluate_json_furnish(lua_State *lua);
+/* Raises unless the text is JSON. name: for the message. MAY_LJMP. */
+void evaluate_json_check(lua_State *lua, struct str text, const char *name);
+
 /* evaluate_nils.c: remembers the entries that were nil. */
 /* Pushes the functions TABLE, FIELD, ENTRY and LAST of nil_sites.h. MAY_LJMP.
  */
@@ -107,6 +124,17 @@ static inline uint64_t evaluate_hash(struct str text)
 
     fingerprint_text(&hash, text);
     return hash;
+}
+
+/* The data file that has this text; NULL: none was included. */
+static inline struct evaluate_included *
+evaluate_find_included(const struct evaluate *e, struct str text)
+{
+    uint64_t hash = evaluate_hash(text);
+    struct evaluate_included *file =
+        map_find(&e->included, str_sub(&hash, sizeof(hash)));
+
+    return file != NULL && str_eq(file->text, text) ? file : NULL;
 }
 
 /* Whose state it is. */
