@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
+struct api;
 struct console;
 struct coordinator;
 struct history;
@@ -54,6 +55,7 @@ struct admin_options {
     const struct settings *settings;
     const struct admin_setting *shown; /* the settings, without secrets */
     size_t shown_count;
+    const struct api *api;
     struct net *net;
     struct tls_server *const *tls; /* of each listener; NULL: it has none */
     struct issuer *issuer;         /* of tokens; NULL: none */

@@ -252,6 +252,11 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists the settings of the broker, and where each was given.",
      live_settings, ADMIN_HERE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.configs",
+     "Lists the configs of topics and views, with their defaults; \"topic\": "
+     "as for live.partitions; \"name\": a text, all configs without it.",
+     live_configs, ADMIN_HERE,
+     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.declared",
      "Has a row if this broker's config declares the \"topic\": its place, its "
      "partitions and the names of its configs.",

@@ -365,6 +365,7 @@ static void broker_open_admin(struct server *server)
         .verbs = broker_verbs,
         .data_folder = server->settings->node.data_dir,
         .settings = server->settings,
+        .api = server->api,
         .net = server->net,
         .tls = server->tls,
         .issuer = server->issuer,
@@ -552,8 +553,8 @@ static void broker_metadata_ready(void *arg,
     broker_show_settings(server);
     server->issuer = broker_open_issuer(settings);
     broker_open_workers(server);
-    broker_open_admin(server);
     broker_open_api(server);
+    broker_open_admin(server);
     broker_apply_config(server);
 }
 

@@ -168,6 +168,14 @@ static bool filter_is_plugin_change(struct str name)
            attachment_matches(STR_LIT("queue *"), name);
 }
 
+bool filter_shows_config(const struct sql_viewer *viewer,
+                         enum acl_resource resource, struct str name,
+                         bool is_label)
+{
+    return viewer == NULL || is_label || viewer->may_alter_cluster ||
+           viewer->may_describe_configs(viewer->arg, resource, name);
+}
+
 static bool filter_shows_row(const struct filter *filter,
                              const struct filter_table *table)
 {
@@ -192,11 +200,11 @@ static bool filter_shows_row(const struct filter *filter,
             column->names_config && label_is(filter_bytes(table->row, i));
         row_names_take(&names, column->name, filter_bytes(table->row, i));
     }
-    if (table->has_configs && !is_label && !filter->viewer->may_alter_cluster &&
-        !filter->viewer->may_describe_configs(
-            filter->viewer->arg,
-            str_is_null(names.group_id) ? ACL_TOPIC : ACL_GROUP,
-            str_is_null(names.group_id) ? names.topic : names.group_id)) {
+    if (table->has_configs &&
+        !filter_shows_config(
+            filter->viewer, str_is_null(names.group_id) ? ACL_TOPIC : ACL_GROUP,
+            str_is_null(names.group_id) ? names.topic : names.group_id,
+            is_label)) {
         return false;
     }
     return row_names_are_shown(&names, filter->viewer);

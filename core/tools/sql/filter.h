@@ -31,6 +31,11 @@ const struct sql_source *filter_source(const struct filter *filter);
  *         the viewer. */
 MUST_USE enum err filter_admit(struct filter *filter, const char *table,
                                bool is_stored, struct why *why);
+/* Whether the viewer may see a config of a topic or group that it may describe.
+ * viewer: NULL sees all. */
+bool filter_shows_config(const struct sql_viewer *viewer,
+                         enum acl_resource resource, struct str name,
+                         bool is_label);
 /* Whether the query has opened a table of topics or groups, and the viewer may
  * describe none. If so, note says it. */
 bool filter_hides_all(const struct filter *filter, struct why *note);

@@ -44,6 +44,7 @@ static const struct {
     {"*", "on_fetch_error", "null mark pass"},
     {"*", "apply_to", "all keyed unkeyed"},
     {"*offsets_history", "kind", "reset undo delete growth"},
+    {"effective_configs", "source", "topic cluster broker default"},
     {"*topics", "source", words_of_sources},
     {"*_history", "source", words_of_sources},
     {"*", "cause", "retention trim client reset old_output unknown"},

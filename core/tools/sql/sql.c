@@ -11,6 +11,7 @@
 #include "base/must.h"
 #include "base/units.h"
 #include "io/loop/cluster_time.h"
+#include "tools/sql/configs_live.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
 #include "tools/sql/history_live.h"
@@ -49,7 +50,8 @@ struct sql {
     struct group_live *groups;
     struct history_live *history;
     struct lag_reader *lag_history;
-    struct time_context times; /* of these two */
+    struct configs_live *configs;
+    struct time_context times; /* of these three */
     struct permit permit;
     struct records_place read;
     struct decimal_watch watch;
@@ -210,7 +212,9 @@ static enum err sql_define(struct sql *sql, struct why *why)
         SQLITE_OK) {
         return sql_error(sql, "could not define the live tables", why);
     }
+    sql->configs = configs_live_open(&sql->times);
     err = sql_define_histories(sql, why);
+    err = err ? err : configs_live_register(sql->db, sql->configs, why);
     err = err ? err : records_register(sql->db, &records, why);
     if (err) {
         return err;
@@ -309,6 +313,7 @@ void sql_close(struct sql *sql)
         group_live_close(sql->groups);
         history_live_close(sql->history);
         lag_reader_close(sql->lag_history);
+        configs_live_close(sql->configs);
         filter_close(sql->filter);
         mem_free(sql);
     }
@@ -537,6 +542,7 @@ static void sql_end(struct sql *sql)
     group_live_forget(sql->groups);
     history_live_forget(sql->history);
     lag_reader_forget(sql->lag_history);
+    configs_live_forget(sql->configs);
 }
 
 enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,

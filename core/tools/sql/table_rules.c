@@ -15,6 +15,7 @@ static const struct table_rule table_rules[] = {
     {"created_topics", BY_ROW, true},
     {"deleted_groups", BY_ROW, false},
     {"deleted_topics", BY_ROW, true},
+    {"effective_configs", BY_ROW, false},
     {"group_configs", BY_ROW, false},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},

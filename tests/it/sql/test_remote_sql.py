@@ -169,11 +169,16 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
     assert ann.rows("select topic, team from topic_owners") == [
         {"topic": "orders", "team": "checkout"}]
     assert ann.rows(history) == [{"name": "topic"}] and not ann.rows(configs)
+    assert ann.rows("select topic, name from effective_configs") == [
+        {"topic": "orders", "name": "tidemark.owner"}]
     shop.run("acl", "allow", "User:ann", "describe_configs",
              "--topic", "orders")
     assert ann.rows(history) == [
         {"name": "retention.ms"}, {"name": "tidemark.owner"}, {"name": "topic"}]
     assert ann.rows(configs) == [{"topic": "orders", "name": "retention.ms"}]
+    assert ann.rows(
+        "select topic from effective_configs where name = 'segment.ms'") == [
+        {"topic": "orders"}]
     assert {"name": "serializers"} in shop.users["ops"].rows(history)
     assert ann.rows("pragma database_list")[0]["file"] == ""
 

@@ -36,6 +36,7 @@ ANSWERS = {
         {"group_id": "billing", "records": 3, "gone_at": None}],
     "Which groups have no consumers, or have lost records?": [
         {"group_id": "billing", "state": "Empty", "records": 3, "lost": 0}],
+    "Which groups are near the retention?": [],  # test_effective_configs.py
     "Which topics take the most space?": [
         {"topic": "orders", "mib": 0.0, "records": 6},
         {"topic": "users", "mib": 0.0, "records": 0}],

@@ -20,6 +20,8 @@ DAY = "offsets where date(committed_at)"
 RECORDS = "records where topic = 't' and"
 TEXT, SECONDS, QUOTES = "compared as text", "* 1000", "without quotes"
 CONFIGS = "topic_configs where name = 'retention.ms' and"
+EFFECTIVE = ("effective_configs where topic in ('t', 'u')"
+             " and name = 'retention.ms' and")
 SORTED = "(select {} from records where topic = 'u' {})"
 AS_TEXT, YEAR, DIGITS = "numbers are compared", "its year", "leading digits"
 
@@ -158,6 +160,10 @@ def run(folder, *args):
     (f"{CONFIGS} value between '1' and '2'", 1, AS_TEXT),
     (f"{CONFIGS} value = '1h'", 0, "3600000 for '1h'"),
     (f"{CONFIGS} value = true", 0, "in quotes"),
+    (f"{EFFECTIVE} value < 86400000", 2, AS_TEXT),
+    (f"{EFFECTIVE} value = '1h'", 0, "3600000 for '1h'"),
+    (f"{EFFECTIVE} source = 'TOPIC'", 0, "'topic'"),
+    (f"{EFFECTIVE} cast(value as integer) < 86400000", 1, None),
     (f"(select * from {CONFIGS} 1 order by value limit 5)", 2, AS_TEXT),
     (f"(select min(value) as m from {CONFIGS} 1) where m", 1, AS_TEXT),
     ("config_history where new_value > 86400000", 0, AS_TEXT),
