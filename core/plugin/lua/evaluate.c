@@ -90,6 +90,12 @@ static struct str evaluate_read(lua_State *lua, const char *path, size_t limit)
     enum err err = source_read(e->input->disk, path, limit,
                                e->complaints->arena, &source, &why);
 
+    if (err == ERR_TOO_LARGE && limit == EVALUATE_TEXT_BYTES_MAX) {
+        luaL_error(
+            lua,
+            "%s: %s: remove spaces or unused fields, for example with jq -c",
+            path, why.text);
+    }
     if ((err == ERR_NOT_FOUND || err == ERR_TOO_LARGE) && e->file_count > 0) {
         luaL_error(lua, "%s: %s", path, why.text);
     }

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include <lauxlib.h>
 
+#define JSON_OBJECT_MARK "tidemark.object" /* metatable of decoded objects */
 #define JSON_REMEDY                                                            \
     "write json.decode(include \"FILE\") for JSON, or "                        \
     "text:gmatch(\"[^\\n]+\") for lines"
@@ -60,8 +61,13 @@ void evaluate_json_check(lua_State *lua, struct str text, const char *name)
 static void json_push_text(lua_State *lua, const struct jsonscan_value *value)
 {
     luaL_Buffer buffer;
-    char *into = luaL_buffinitsize(lua, &buffer, value->text.len);
+    char *into;
 
+    if (!value->is_escaped) {
+        lua_pushlstring(lua, value->text.ptr, value->text.len);
+        return;
+    }
+    into = luaL_buffinitsize(lua, &buffer, value->text.len);
     luaL_pushresultsize(&buffer, jsonscan_unescape(value->text, into));
 }
 
@@ -93,6 +99,9 @@ static void json_push_table(lua_State *lua, struct jsonscan *scan,
 
     luaL_checkstack(lua, 8, NULL);
     lua_newtable(lua);
+    if (is_object) {
+        luaL_setmetatable(lua, JSON_OBJECT_MARK);
+    }
     while (jsonscan_token(scan, &token)) {
         if (++evaluate_of(lua)->json_members % 1024 == 0) {
             vm_check_deadline(lua);
@@ -180,7 +189,30 @@ static int json_guard_loop(lua_State *lua)
             lua, "%s is a text, so a loop finds nothing in it: " JSON_REMEDY,
             file->path);
     }
+    if (lua_isnil(lua, 1)) {
+        return luaL_error(lua, "the loop gets nil, not a table: correct the "
+                               "name, or add `or {}` if it is optional");
+    }
     return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+/* ipairs, which would skip all members of a decoded object. Upvalue: as for
+ * json_guard_loop(). */
+static int json_guard_ipairs(lua_State *lua)
+{
+    int top = lua_gettop(lua);
+
+    if (lua_istable(lua, 1) && lua_rawlen(lua, 1) == 0 &&
+        lua_getmetatable(lua, 1)) {
+        luaL_getmetatable(lua, JSON_OBJECT_MARK);
+        if (lua_rawequal(lua, -1, -2) && evaluate_count(lua, 1) > 0) {
+            return luaL_error(
+                lua, "ipairs finds nothing in a JSON object: loop over one of "
+                     "its lists, such as .items, or use pairs");
+        }
+    }
+    lua_settop(lua, top);
+    return json_guard_loop(lua);
 }
 
 /* __index of strings. Upvalue: the table `string`. It only warns, because a
@@ -205,16 +237,20 @@ static int json_guard_field(lua_State *lua)
 
 void evaluate_json_furnish(lua_State *lua)
 {
-    static const char *const loops[] = {"ipairs", "pairs", "next"};
+    static const luaL_Reg loops[] = {{"ipairs", json_guard_ipairs},
+                                     {"pairs", json_guard_loop},
+                                     {"next", json_guard_loop}};
     static const luaL_Reg functions[] = {{"decode", json_decode}, {NULL, NULL}};
 
     luaL_newlib(lua, functions);
     lua_setfield(lua, -2, EVALUATE_JSON);
     for (size_t i = 0; i < ARRAY_COUNT(loops); i++) {
-        lua_getfield(lua, -1, loops[i]);
-        lua_pushcclosure(lua, json_guard_loop, 1);
-        lua_setfield(lua, -2, loops[i]);
+        lua_getfield(lua, -1, loops[i].name);
+        lua_pushcclosure(lua, loops[i].func, 1);
+        lua_setfield(lua, -2, loops[i].name);
     }
+    lua_newtable(lua);
+    lua_setfield(lua, LUA_REGISTRYINDEX, JSON_OBJECT_MARK);
     lua_pushliteral(lua, "");
     lua_getmetatable(lua, -1);
     lua_getfield(lua, -1, "__index");

@@ -113,11 +113,22 @@ def test_a_refused_config_is_named_with_its_topic(tmp_path):
     assert "ships" in told and "remote.storage.enable" in told
 
 
-def test_ten_thousand_topics_fit(tmp_path):
+def test_large_files(tmp_path):
     save(tmp_path, listed(*(
         resource(f"t{i}", partitions=1, replicas=1, config={"retention.ms": i})
-        for i in range(1, 10001))))
-    assert "10000 topics" in check(tmp_path).replace(",", "")
+        for i in range(1, 1001))))
+    assert (tmp_path / "kafkatopics.json").stat().st_size > 1 << 20
+    assert "1000 topics" in check(tmp_path)
+    save(tmp_path, " " * (17 << 20))
+    assert "larger than 16384 KiB: remove spaces" in check(tmp_path, code=1)
+
+
+def test_the_text_leaves_its_memory_to_the_result(tmp_path):
+    (tmp_path / "a.json").write_text(json.dumps("x" * (4 << 20)))
+    check(tmp_path, """
+        local held = {}
+        for i = 1, 26 do held[i] = ("x"):rep(1 << 20) end
+        assert(#json.decode(include "a.json") == 4 << 20)""")
 
 
 def test_values(tmp_path):
@@ -126,6 +137,7 @@ def test_values(tmp_path):
           "c": 18446744073709551617, "d\u00e4": "\ud83d\ude00\n"}]]
         assert(v.a == nil and #v.b == 5 and v.b[2] == false and v.b[3] == -25)
         assert(math.type(v.b[1]) == "integer" and v.b[4] and not next(v.b[5]))
+        for _ in ipairs(v.b[5]) do error "it is empty" end
         assert(v.c == "18446744073709551617")
         assert(v["d\u{e4}"] == "\u{1f600}\n" and json.decode "null" == nil)""")
 
@@ -137,6 +149,10 @@ def test_values(tmp_path):
     ('for _ in ipairs(include "a.txt") do end', "a b", LOOP.format("a.txt")),
     ('for _ in ipairs((include "a.json").items) do end', '{"items": [1]}',
      LOOP.format("a.json")),
+    ('for _ in ipairs(json.decode(include "a.json")) do end', '{"items": [1]}',
+     "config.lua:1: ipairs finds nothing in a JSON object"),
+    ('for _ in ipairs(json.decode(include "a.json").itmes) do end', "{}",
+     "config.lua:1: the loop gets nil"),
     ('local a = json.decode(include "a.txt")', '[1,\n "ä" 2]',
      "config.lua:1: a.txt is not JSON at line 2, near column 7: look"),
     ('local a = json.decode(include "a.json")', "", "it is empty, or its"),
