@@ -403,3 +403,26 @@ def test_a_change_needs_the_right_and_is_audited(new_cluster):
     store(node, {"num.partitions": 3}, "1")
     audit = node.cli("sql", "--csv", "select * from audit").stdout
     assert audit.count("num.partitions") == 2 and "for broker 1" in audit
+
+
+def test_sql_has_the_effective_min_insync_of_each_topic(new_cluster):
+    def both(node):
+        printed = node.cli("sql", "--json", "select * from effective_configs "
+                           f"where name = '{name}'").stdout
+        return {row["topic"]: (row["value"], describe(
+            node, TOPIC, row["topic"])[name]["Value"])
+            for row in map(json.loads, printed.splitlines())}
+
+    def wait_values(**values):
+        expected = {topic: (value, value) for topic, value in values.items()}
+        until("SQL and DescribeConfigs have the values",
+              lambda: all(both(node) == expected for node in cluster))
+
+    name = "min.insync.replicas"
+    cluster = new_cluster().start()
+    cluster.create("three")
+    cluster.create("one", factor=1)
+    cluster.create("own", **{name: 1})
+    wait_values(three="2", one="1", own="1")
+    store(cluster[1], {name: 3})
+    wait_values(three="3", one="3", own="1")

@@ -108,6 +108,14 @@ def run_client(shop, *command):
         env={"SSL_CERT_FILE": shop.ca, "NODE_EXTRA_CA_CERTS": shop.ca})
 
 
+def test_effective_configs_need_the_right_to_describe_configs(shop):
+    query = ("select topic, value from effective_configs "
+             "where topic = 'orders' and name = 'retention.ms'")
+    assert rows(shop, query) == []
+    assert rows(shop, query, basic(BOSS)) == [
+        {"topic": "orders", "value": "-1"}]
+
+
 def test_the_answer_is_that_of_the_command(shop):
     query = ("select key, value, timestamp, x'ff' as b, 0.5 as n, -1 as n "
              "from records where topic = 'orders'")

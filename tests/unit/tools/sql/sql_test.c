@@ -86,7 +86,8 @@ static enum err world_ask(void *arg, struct str request,
         world_answer("{\"group_id\":\"billing\",\"joined_at\":4,\"new\":1,"
                      "\"assignment\":{\"orders\":[0,1]}}",
                      NULL, row, row_arg);
-    } else if (memmem(request.ptr, request.len, "sync", 4) == NULL) {
+    } else if (memmem(request.ptr, request.len, "sync", 4) == NULL &&
+               memmem(request.ptr, request.len, "live.configs", 12) == NULL) {
         return why_set(why, ERR_CLOSED, "the broker went away");
     }
     return ERR_NONE;
@@ -259,6 +260,25 @@ static void many_topics_are_asked_for_together(void **state)
 
 /* A group that commits while the query runs: its offset is above the end that
  * the broker told before. */
+#define CONFIGS(members) "{\"verb\":\"live.configs\"" members "}\n"
+
+static void only_the_named_configs_are_asked_for(void **state)
+{
+    struct world *w = *state;
+
+    check(w, "select 1 from effective_configs where topic = 'a'", "");
+    assert_string_equal(w->asked, SYNC CONFIGS(",\"topic\":\"a\""));
+    check(w, "select 1 from effective_configs where name = 'b'", "");
+    assert_string_equal(w->asked, SYNC CONFIGS(",\"name\":\"b\""));
+    check(w,
+          "with recursive n(i) as (select 1 union select i + 1 from n limit 99)"
+          " select 1 from n cross join effective_configs"
+          " on topic = 't' || i where name = 'b'",
+          "");
+    assert_string_equal(strstr(w->asked, "t16"),
+                        "t16\",\"name\":\"b\"}\n" CONFIGS(",\"name\":\"b\""));
+}
+
 static void ends_are_younger_than_offsets(void **state)
 {
     struct world *w = *state;
@@ -595,6 +615,7 @@ int main(void)
         TEST(a_live_table_has_its_rows_however_it_is_named),
         TEST(a_topic_is_asked_for_alone_and_once),
         TEST(many_topics_are_asked_for_together),
+        TEST(only_the_named_configs_are_asked_for),
         TEST(ends_are_younger_than_offsets),
         TEST(a_query_cannot_do_more_than_read),
         TEST(large_values_and_results_are_refused),
