@@ -80,7 +80,7 @@ def test_conditions_find_the_rows_of_a_whole_scan(broker):
         "where name = 'segment.ms'": lambda _, n: n == "segment.ms",
         "where topic = 'OWN' collate nocase": lambda t, _: t == "own",
         "where topic in ('own', 'no', '', null, x'ff', 7, "
-        "cast(x'ff' as text), printf('%.999c', 'x'))": lambda t, _: t == "own",
+        "cast(x'ff' as text), hex(zeroblob(2e7)))": lambda t, _: t == "own",
         "where topic = 'own' or name = 'segment.ms'":
             lambda t, n: t == "own" or n == "segment.ms",
         "where topic in (select name from topics)": lambda *_: True,
