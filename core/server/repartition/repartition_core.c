@@ -55,6 +55,14 @@ repartition_find_end(const struct repartition_survey *survey)
                                      : REPARTITION_ON_COURSE;
 }
 
+/* Whether the survey covers everything, and no batch waits for a retry. */
+static bool repartition_is_complete(const struct repartition_survey *survey)
+{
+    return survey->has_brokers && survey->has_partitions && survey->is_whole;
+}
+
+/* The rest also delays the timeout, because brokers refuse the first surveys
+ * after a pause: they have not applied its end yet. */
 static struct repartition_decision
 repartition_rehearse(struct repartition *memory,
                      const struct repartition_facts *facts)
@@ -62,15 +70,16 @@ repartition_rehearse(struct repartition *memory,
     const struct repartition_survey *survey = facts->survey;
     bool has_rested = facts->barrier->tries == 0 ||
                       facts->now_ms - memory->phase_ms >= REPARTITION_REST_MS;
-    bool is_ready = survey->has_brokers && survey->has_partitions &&
-                    survey->is_whole && survey->awaited.count == 0;
+    bool is_ready =
+        repartition_is_complete(survey) && survey->awaited.count == 0;
     struct repartition_decision decision;
 
     if (is_ready) {
         decision = has_rested
                        ? repartition_enter(BARRIER_PAUSE, REPARTITION_ON_COURSE)
                        : repartition_ask(REPARTITION_POLL_MS);
-    } else if (facts->now_ms - memory->begun_ms >= facts->barrier->wait_ms) {
+    } else if (has_rested &&
+               facts->now_ms - memory->begun_ms >= facts->barrier->wait_ms) {
         decision = repartition_enter(BARRIER_CANCELLED, REPARTITION_NOT_READY);
     } else {
         decision = repartition_wait(memory, facts);
@@ -105,8 +114,7 @@ static struct repartition_decision
 repartition_pause(struct repartition *memory,
                   const struct repartition_survey *survey)
 {
-    bool is_idle = survey->has_brokers && survey->has_partitions &&
-                   survey->is_whole && survey->is_idle;
+    bool is_idle = repartition_is_complete(survey) && survey->is_idle;
 
     memory->idle_surveys = is_idle ? memory->idle_surveys + 1 : 0;
     return memory->idle_surveys >= 2
@@ -118,11 +126,14 @@ static struct repartition_decision
 repartition_drain(struct repartition *memory,
                   const struct repartition_facts *facts)
 {
-    if (facts->survey->has_partitions && facts->survey->awaited.count == 0) {
+    const struct repartition_survey *survey = facts->survey;
+    int64_t limit_ms = 2 * (int64_t)facts->barrier->wait_ms +
+                       (survey->has_partitions ? 0 : REPARTITION_GRACE_MS);
+
+    if (survey->has_partitions && survey->awaited.count == 0) {
         return repartition_enter(BARRIER_DONE, REPARTITION_ON_COURSE);
     }
-    return facts->now_ms - memory->phase_ms >=
-                   2 * (int64_t)facts->barrier->wait_ms
+    return facts->now_ms - memory->phase_ms >= limit_ms
                ? repartition_enter(BARRIER_EXPIRED, REPARTITION_NOT_READY)
                : repartition_wait(memory, facts);
 }

@@ -20,6 +20,9 @@ enum {
     REPARTITION_REST_MS = 1000, /* between two pauses */
     /* A survey ends after this time, without the brokers that were silent. */
     REPARTITION_SURVEY_MS = 500,
+    /* A barrier stays this much longer while surveys lack a partition, because
+     * only a full survey names all late readers. */
+    REPARTITION_GRACE_MS = 2000,
 };
 
 /* The answers of all live brokers to one question. A broker answers only if it
