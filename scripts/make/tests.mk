@@ -50,14 +50,28 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 $(OUT)/%_shim.so: tests/%_shim.c
 	$(call say,ld $@) $(CC) $(filter-out -fsanitize%,$(CFLAGS:-fPIE=-fPIC)) -shared -o $@ $< -ldl
 
+# The objects of the files that the table $(1) changes, in the folder $(2).
+SIM_PLANT := tests/sim/plant.lua
+planted = $(patsubst %.c,$(2)/%.o,$(sort $(shell $(LUA) $(SIM_PLANT) $(1) 2> /dev/null)))
+
+# These objects take the place of those in the archives.
+REPARTITION_BUGS := tests/sim/repartition_bugs.lua
+REPARTITION_PLANTED := $(call planted,$(REPARTITION_BUGS),$(OBJ)/tests/repartition)
+$(REPARTITION_PLANTED): | $(GEN_HEADERS)
+$(OBJ)/tests/repartition/%.c: core/%.c $(SIM_PLANT) $(REPARTITION_BUGS)
+	@mkdir -p $(@D) && $(LUA) $(SIM_PLANT) $(REPARTITION_BUGS) $*.c > $@
+$(OBJ)/tests/repartition/%.o: $(OBJ)/tests/repartition/%.c
+	$(call compile)
+$(OUT)/sim/repartition_world: $(REPARTITION_PLANTED)
+
 # The world of whole brokers; see tests/sim/README.md.
 SIM_SYSTEM := $(call object,$(wildcard tests/sim/system/*.c))
 SIM_CLUSTER := $(call object,$(wildcard tests/sim/cluster/*.c))
 SIM_BUGS := tests/sim/cluster/bugs.lua
-SIM_PLANTED := $(patsubst %.c,$(OBJ)/tests/planted/%.o,$(sort $(shell $(LUA) $(SIM_BUGS) 2> /dev/null)))
+SIM_PLANTED := $(call planted,$(SIM_BUGS),$(OBJ)/tests/planted)
 $(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | $(GEN_HEADERS)
-$(OBJ)/tests/planted/%.c: core/%.c $(SIM_BUGS)
-	@mkdir -p $(@D) && $(LUA) $(SIM_BUGS) $*.c > $@
+$(OBJ)/tests/planted/%.c: core/%.c $(SIM_PLANT) $(SIM_BUGS)
+	@mkdir -p $(@D) && $(LUA) $(SIM_PLANT) $(SIM_BUGS) $*.c > $@
 $(OBJ)/tests/planted/%.o: $(OBJ)/tests/planted/%.c
 	$(call compile)
 $(OBJ)/tests/planted/program.o: tests/sim/system/link $(SIM_SYSTEM) $(SIM_PLANTED) \
