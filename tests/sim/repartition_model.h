@@ -313,7 +313,8 @@ static enum err commit(struct str bytes)
     topic = topics_find_id(&w.state.topics, topic_id('T'));
     *entry = (struct entry){topic ? topic_ref(topic) : NULL, before->generation,
                             result.err};
-    if (before->topic != NULL && topic_has_lanes(before->topic)) {
+    if (topic != NULL && before->topic != NULL &&
+        topic_has_lanes(before->topic)) {
         entry->generation +=
             topic->partitions_count != before->topic->partitions_count ||
             !str_eq(topic->partitioner->options,
@@ -493,18 +494,18 @@ static void restore_isr(int partition)
                                                .partition_epoch =
                                                    p->partition_epoch,
                                                .isr_count = BROKERS};
+    struct command command = {.type = COMMAND_ALTER_ISR,
+                              .alter_isr = {.broker_id = p->leader,
+                                            .broker_epoch = -1,
+                                            .partitions = &wish,
+                                            .partitions_count = 1}};
 
     wish.isr = arena_array(&w.arena, BROKERS, sizeof(*wish.isr));
     for (int i = 0; i < BROKERS; i++) {
         wish.isr[i].broker_id = i + 1;
         wish.isr[i].broker_epoch = brokers_find(w.state.brokers, i + 1)->epoch;
     }
-    (void)commit(
-        encode((struct command){.type = COMMAND_ALTER_ISR,
-                                .alter_isr = {.broker_id = p->leader,
-                                              .broker_epoch = -1,
-                                              .partitions = &wish,
-                                              .partitions_count = 1}}));
+    (void)commit(encode(command));
 }
 
 /* Fences a broker that is away, and takes it back when it has caught up. */

@@ -286,7 +286,7 @@ static void step_controller(void)
         }
     } else if (barrier != NULL && barrier->index != c->seen_index) {
         decide(NULL);
-    } else if (take_due(&c->asks_ms)) {
+    } else if (barrier != NULL && take_due(&c->asks_ms)) {
         begin_survey(barrier);
     }
 }
