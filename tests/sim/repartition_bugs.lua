@@ -28,6 +28,7 @@ return {
   { "hasty-abandon", core, "if (survey->has_brokers", "if ((BUG || survey->has_brokers)" },
   { "stopped-reader", core, "survey->stopped.count > 0", "!BUG && &" },
   { "switch-anytime", state, "step->is_switch =", "& (BUG && !barrier_is_over(topic->barrier)) ? true :" },
+  { "foreign-switch", state, "topic->barrier->change == switch_of", "(BUG || &)" },
   { "cancel-drain", barrier, "now < BARRIER_DRAIN", "BUG ? now <= BARRIER_DRAIN : &" },
   { "two-changes", state, "!barrier_is_over(topic->barrier)) {", "!BUG && &" },
   { "expired-success", core, "barrier->phase == BARRIER_EXPIRED", "!BUG && &" },

@@ -361,7 +361,7 @@ static void commit_proposals(void)
     }
 }
 
-static struct str encode_rule(int rule)
+static struct str encode_rule(int rule, int64_t switch_of)
 {
     return encode((struct command){
         .type = COMMAND_ATTACH_PLUGIN,
@@ -374,7 +374,8 @@ static struct str encode_rule(int rule)
                           .on_error = STR_LIT("reject"),
                           .apply_to = STR_LIT("all"),
                           .keep = STR_LIT("{}"),
-                          .keep_order = STR_LIT("true")}});
+                          .keep_order = STR_LIT("true"),
+                          .switch_of = switch_of}});
 }
 
 static int rule_of(const struct topic *topic)
@@ -387,7 +388,7 @@ static int32_t all_brokers[BROKERS] = {1, 2, 3};
 
 /* partitioner: an attach_plugin, or null. */
 static struct str encode_growth(int32_t first, int32_t count,
-                                struct str partitioner)
+                                struct str partitioner, int64_t switch_of)
 {
     struct command_add_partitions_partition added[PARTITIONS_MAX];
 
@@ -406,7 +407,8 @@ static struct str encode_growth(int32_t first, int32_t count,
                                             .partitions = added,
                                             .partitions_count = count - first,
                                             .source = STR_LIT("apply"),
-                                            .partitioner = partitioner}});
+                                            .partitioner = partitioner,
+                                            .switch_of = switch_of}});
 }
 
 static void create_topic(void)
@@ -420,7 +422,7 @@ static void create_topic(void)
                          .partitions = first,
                          .partitions_count = 2 + (int32_t)below(2),
                          .source = STR_LIT("apply"),
-                         .partitioner = encode_rule(0)}};
+                         .partitioner = encode_rule(0, 0)}};
 
     for (size_t i = 0; i < ARRAY_COUNT(first); i++) {
         first[i] = (struct command_create_topic_partition){

@@ -305,11 +305,12 @@ static void send_command(struct apply *apply, enum apply_step step,
 
 static void send_change(struct apply *apply, enum apply_step step)
 {
-    struct str rule = encode_rule(apply->rule);
+    struct str rule = encode_rule(apply->rule, apply->applier.change);
 
     send_command(apply, step,
                  apply->partitions > apply->first
-                     ? encode_growth(apply->first, apply->partitions, rule)
+                     ? encode_growth(apply->first, apply->partitions, rule,
+                                     apply->applier.change)
                      : rule);
 }
 
@@ -327,8 +328,7 @@ static void send_beginning(struct apply *apply)
                                         .at_ms = w.steps}}));
 }
 
-/* It plans a new rule, growth, or both. Its own broker must refuse the first
- * try: the state takes any such command for the switch of another apply. */
+/* It plans a new rule, growth, or both. The state refuses the first try. */
 static void start_apply(struct apply *apply)
 {
     int broker = 1 + (int)below(BROKERS);
@@ -343,11 +343,7 @@ static void start_apply(struct apply *apply)
                        .ignores_audit = chance(30)};
     say("an apply on broker %d wants rule %d and %d partitions", broker,
         apply->rule, apply->partitions);
-    if (world_has_bug("propose-try")) {
-        send_change(apply, APPLY_TRYING);
-    } else {
-        send_beginning(apply);
-    }
+    send_change(apply, APPLY_TRYING);
 }
 
 static void end_apply(struct apply *apply, enum repartition_move move)

@@ -28,7 +28,6 @@ static const char *const bug_names[] = {"none",
                                         "read-fenced",
                                         "unsettled",
                                         "answer-early",
-                                        "propose-try",
                                         "one-survey",
                                         "busy",
                                         "half-stored",
@@ -48,6 +47,7 @@ static const char *const bug_names[] = {"none",
                                         "hasty-abandon",
                                         "stopped-reader",
                                         "switch-anytime",
+                                        "foreign-switch",
                                         "cancel-drain",
                                         "two-changes",
                                         "expired-success",
@@ -133,7 +133,8 @@ static void create_partitions(void)
     int32_t count = head()->topic->partitions_count;
 
     if (count < PARTITIONS_MAX) {
-        (void)propose(encode_growth(count, count + 1, STR_NULL), 0, after(30));
+        (void)propose(encode_growth(count, count + 1, STR_NULL, 0), 0,
+                      after(30));
     }
 }
 

@@ -36,8 +36,8 @@ static enum err topic_grow_check(const struct topic_grow *grow,
                        "brokers",
                        (int)more, (int)spec->assignments_count);
     }
-    after.partitions =
-        spec->partitions; /* the state checks all other changes */
+    after.partitions = spec->partitions;
+    /* The state checks a change that is really proposed. */
     return grow->change.check_only ? partitioning_check(topic, &after, why)
                                    : ERR_NONE;
 }
@@ -139,6 +139,7 @@ static enum err topic_grow_prepare(struct controller_change *change,
         arena_array(&change->arena, (size_t)command->partitions_count,
                     sizeof(*command->partitions));
     command->source = str_of(spec->source);
+    command->switch_of = grow->switch_of;
     command->at_ms = grow->at_ms;
     AUTHOR_COPY(&command->by, &spec->by);
     err = spec->assignments_count == -1

@@ -24,6 +24,7 @@ struct topic_grow {
     struct controller_change change; /* first start it, then wait for done */
     const struct topic_grow_spec *spec;
     int32_t partitions_max; /* of one topic */
+    int64_t switch_of;      /* as in the command */
     int64_t at_ms;
 };
 

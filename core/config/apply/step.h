@@ -35,6 +35,7 @@ struct step {
     /* Likewise, in a topic's STEP_PARTITIONS and in the STEP_ATTACH of its
      * partitioner: the other one. The earlier step makes both changes. */
     struct step *partner;
+    int64_t switch_of; /* the change of a barrier that it has begun; 0: none */
     /* How the cluster was. */
     struct uuid topic_id; /* zero: the topic was not there yet */
     union {

@@ -152,6 +152,7 @@ static void steps_change_partitions(struct steps_change *own,
     own->grow = (struct topic_grow){
         .change = steps_change_base(own),
         .spec = spec,
+        .switch_of = own->step->switch_of,
         .partitions_max = own->options->topic_defaults.partitions_max};
     topic_grow_start(&own->grow, own->env);
 }
@@ -225,6 +226,7 @@ static void steps_change_attach(struct steps_change *own)
         .controller = own->options->controller,
         .spec = own->step->kind == STEP_ATTACH ? &own->step->to.attach : NULL,
         .lineup = &own->step->to.lineup,
+        .switch_of = own->step->switch_of,
         .expect = steps_change_expect,
         .expect_arg = own,
         .done = steps_change_attached};

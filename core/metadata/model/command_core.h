@@ -45,7 +45,8 @@
     COMMAND(21, REASSIGN, reassign, 6, level >= 8, true)                       \
     COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
-    COMMAND(24, SET_LINEUP, set_lineup, 7, level >= 9, false)                  \
+    COMMAND(24, SET_LINEUP, set_lineup, 7, level >= 11 ? 2 : level >= 9,       \
+            false)                                                             \
     COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)                          \
     COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)                      \
     COMMAND(27, CHANGE_SECURITY, change_security, 8, level >= 9, true)         \

@@ -125,9 +125,10 @@ enum err state_change_barrier(struct state_step *step,
 }
 
 enum err state_check_order(struct state_step *step, const struct topic *topic,
-                           const struct partitioning *after)
+                           const struct partitioning *after, int64_t switch_of)
 {
     step->is_switch = topic->barrier != NULL &&
+                      topic->barrier->change == switch_of &&
                       topic->barrier->phase == BARRIER_SWITCH &&
                       barrier_may_enter(topic->barrier, BARRIER_DRAIN,
                                         topic_sum_epochs(topic)) &&

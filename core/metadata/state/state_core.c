@@ -249,7 +249,7 @@ static enum err state_add_partitions(struct state_step *step,
         if (partitioner.is_set) {
             after.partitioner = &partitioner.attachment;
         }
-        err = state_check_order(step, topic, &after);
+        err = state_check_order(step, topic, &after, c->switch_of);
     }
     err = err ? err
               : topics_grow(topics, result->index, c, step->rows, &growth,

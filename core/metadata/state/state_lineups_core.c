@@ -288,7 +288,8 @@ static bool state_lineup_is_same(const struct lineup *before,
 }
 
 static enum err state_check_lineup_order(struct state_step *step,
-                                         const struct lineup *next)
+                                         const struct lineup *next,
+                                         int64_t switch_of)
 {
     const struct topic *topic = topics_find(&step->state->topics, next->topic);
     struct partitioning after;
@@ -298,7 +299,7 @@ static enum err state_check_lineup_order(struct state_step *step,
     }
     after = partitioning_of(topic);
     after.serializers = next;
-    return state_check_order(step, topic, &after);
+    return state_check_order(step, topic, &after, switch_of);
 }
 
 static enum err state_put_lineup(struct state_step *step,
@@ -318,7 +319,7 @@ static enum err state_put_lineup(struct state_step *step,
     struct attachment codec;
     enum err err = state_read_items(step, c, before, &next);
 
-    err = err ? err : state_check_lineup_order(step, &next);
+    err = err ? err : state_check_lineup_order(step, &next, c->switch_of);
     if (err != ERR_NONE) {
         return err;
     }

@@ -295,7 +295,7 @@ enum err state_attach_plugin(struct state_step *step,
         struct partitioning wanted = partitioning_of(topic);
 
         wanted.partitioner = &attachment;
-        err = state_check_order(step, topic, &wanted);
+        err = state_check_order(step, topic, &wanted, c->switch_of);
     }
     if (err != ERR_NONE) {
         return err;

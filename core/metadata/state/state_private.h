@@ -43,10 +43,11 @@ bool state_take_producer_ids(struct state_step *step,
 /* state_barriers_core.c */
 enum err state_change_barrier(struct state_step *step,
                               const struct command_change_barrier *c);
-/* Refuses a partitioning that needs a barrier, unless the topic is ready for
- * the switch. Then it sets step->is_switch. */
+/* Refuses a partitioning that needs a barrier, unless the command names the
+ * topic's change, and that is ready for the switch. Then it sets
+ * step->is_switch. */
 enum err state_check_order(struct state_step *step, const struct topic *topic,
-                           const struct partitioning *after);
+                           const struct partitioning *after, int64_t switch_of);
 /* After the command of such a step has succeeded. */
 void state_raise_barrier(struct state_step *step);
 /* After the topic was deleted. */

@@ -323,6 +323,9 @@ static enum err plugin_attach_partitioner(struct plugin_attach *attach,
                           ? plugin_attach_detach_kept(attach)
                           : plugin_attach_command(spec, wanted.generation,
                                                   topic->id, attach->at_ms);
+    if (topic != NULL) {
+        change->command.attach_plugin.switch_of = attach->switch_of;
+    }
     return err;
 }
 
@@ -351,6 +354,7 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
         .pipeline = lineup->pipeline,
         .has_dead_letters = lineup->has_dead_letters,
         .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
+        .switch_of = attach->switch_of,
         .at_ms = attach->at_ms};
     AUTHOR_COPY(&command->by, &lineup->by);
     for (int32_t i = 0; i < lineup->count && err == ERR_NONE; i++) {

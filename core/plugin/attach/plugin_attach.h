@@ -46,6 +46,7 @@ struct plugin_attach {
     /* The topic keeps its plugins, and only gets their internal topics. */
     bool keeps_lineup;
     bool only_prepares; /* of a partitioner: the caller makes the last change */
+    int64_t switch_of;  /* as in the command of that last change */
     /* As in struct controller_change, before each of the changes. */
     enum err (*expect)(void *arg, const struct state *state, struct why *why);
     void *expect_arg;

@@ -174,9 +174,15 @@ static void ordered_look(struct env_timer *timer)
         ordered_fail(own, barrier);
         break;
     case REPARTITION_OVERTAKEN:
-        ordered_end(own, ERR_INVALID_REQUEST,
-                    STR_LIT("somebody else has changed or deleted the topic "
-                            "meanwhile: run `tidemark plan` again"));
+        ordered_end(
+            own, ERR_INVALID_REQUEST,
+            arena_printf(&own->arena,
+                         "%ssomebody else has changed or deleted the topic "
+                         "meanwhile: run `tidemark plan` again",
+                         own->memory.has_changed
+                             ? "the change was made, but its readers' order is "
+                               "unknown, because "
+                             : ""));
         break;
     }
 }
@@ -186,6 +192,7 @@ static void ordered_begun(struct controller_change *change)
     struct ordered *own = container_of(change, struct ordered, begin);
 
     own->memory.change = (int64_t)change->index;
+    own->step->switch_of = own->memory.change;
     controller_change_end(change);
     if (change->err == ERR_NONE) {
         ordered_resume(own);
