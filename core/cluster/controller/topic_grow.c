@@ -17,10 +17,13 @@ static enum err topic_grow_check(const struct topic_grow *grow,
     int32_t more = spec->partitions - topic->partitions_count;
 
     if (spec->partitions <= topic->partitions_count) {
-        return why_set(why, ERR_INVALID_PARTITIONS,
-                       "there are %d partitions already; partitions can only "
-                       "be added, so %d is too few",
-                       (int)topic->partitions_count, (int)spec->partitions);
+        return why_set(
+            why, ERR_INVALID_PARTITIONS,
+            "there are %d partitions already; partitions can only "
+            "be added, so %d is too few%s",
+            (int)topic->partitions_count, (int)spec->partitions,
+            more == 0 ? ""
+                      : ": to use fewer, set active_partitions in config.lua");
     }
     if (spec->partitions > grow->partitions_max) {
         return why_set(why, ERR_POLICY_VIOLATION,

@@ -164,7 +164,10 @@ static void reconcile_add(struct reconcile *reconcile, const struct plan *plan,
     *change->step = step_of_item(item, &reconcile->round);
     change->kind = item->kind;
     change->owner = plan_item_owner(item);
-    change->partitions = topic == NULL ? 0 : topic->partitions_count;
+    change->partitions =
+        topic == NULL
+            ? 0
+            : plan_item_partitions(item, topic, topic->partitions_count);
     if (plan_item_has_lineup(item)) {
         change->plugins = item->lineup->items;
         change->plugins_count = item->lineup->count;

@@ -17,6 +17,7 @@ enum { PREFLIGHT_RUNNING_MAX = 4 };
 /* A topic, or the groups, as the steps leave it. */
 struct preflight_topic {
     int32_t partitions;
+    struct str active_partitions; /* as in struct attachment */
     bool exists;
     bool gets_partitioner;
     bool gets_shadow;
@@ -84,6 +85,10 @@ static struct preflight_topic *preflight_topic(struct preflight *preflight,
         found->partitions =
             topics_resolve(&preflight_state(preflight)->topics, topic)
                 ->partitions_count;
+        if (topic->partitioner != NULL) {
+            found->active_partitions = arena_str(
+                &preflight->arena, topic->partitioner->active_partitions);
+        }
     } else if (step->declared_partitions > 0) {
         found->partitions = step->declared_partitions;
     } else if (resource_has_name(step->resource)) {
@@ -101,6 +106,12 @@ static void preflight_note_step(struct preflight *preflight,
     topic->gets_partitioner |= step_is_partitioner(step);
     topic->gets_shadow |= step_is_shadow(step);
     topic->gets_lineup |= step->kind == STEP_LINEUP;
+    if (step_is_partitioner(step)) {
+        topic->active_partitions = step->to.attach.wanted.active_partitions;
+    } else if (step->kind == STEP_CREATE) {
+        topic->active_partitions =
+            step->to.create.partitioner.active_partitions;
+    }
     if (step->kind == STEP_PARTITIONS) {
         topic->partitions = step->to.grow.partitions;
     } else if (step->kind == STEP_CREATE && step->to.create.partitions > 0) {
@@ -111,6 +122,8 @@ static void preflight_note_step(struct preflight *preflight,
 static void preflight_add(struct preflight *preflight, struct step *step,
                           struct attachment_spec spec)
 {
+    const struct preflight_topic *topic = preflight_topic(preflight, step);
+    struct attachment live = {.active_partitions = topic->active_partitions};
     struct preflight_job *job;
 
     if (str_is_null(spec.plugin)) {
@@ -122,7 +135,10 @@ static void preflight_add(struct preflight *preflight, struct step *step,
     job->here.spec = spec;
     job->here.topic =
         step->pipeline != NULL ? step->pipeline->sources[0] : step->topic;
-    job->here.partitions = preflight_topic(preflight, step)->partitions;
+    job->here.partitions =
+        attachment_is_partitioner(spec.stage)
+            ? attachment_active_count(&live, topic->partitions)
+            : topic->partitions;
     list_push(&preflight->waiting, &job->node);
 }
 

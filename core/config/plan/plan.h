@@ -148,8 +148,13 @@ struct plan_topic {
     int32_t keys_moved;  /* ... and those that would change partitions */
     int32_t keys_failed; /* ... or for which only the new plugin fails */
     bool is_compacted;   /* after the plan */
+    bool keeps_order;    /* apply makes the change behind a barrier ... */
+    struct str *readers; /* ... and waits for these groups; sorted */
+    size_t readers_count;
+    /* How moved keys could keep their order; NULL: they cannot, or they do. */
+    const char *order_remedy;
     struct plan_spread spread;
-    /* The groups of Kafka Streams that would miss keys; sorted. */
+    /* The groups of Kafka Streams that would miss keys or state; sorted. */
     struct str *streams;
     size_t streams_count;
     /* The groups that get no offsets in new partitions; sorted. */
@@ -323,6 +328,16 @@ static inline bool plan_item_is_partitioner(const struct plan_item *item)
 
 /* The owner of the plugins that a declared item asks for. */
 struct settings_owner plan_item_owner(const struct plan_item *item);
+
+/* Among how many partitions the topic's partitioner will choose. partitioner:
+ * the declared one; NULL: the stored one stays. */
+int32_t plan_count_active(const struct topic *topic,
+                          const struct settings_plugin *partitioner,
+                          int32_t partitions);
+/* The number of partitions that the item's plugins get on an existing topic
+ * with so many. */
+int32_t plan_item_partitions(const struct plan_item *item,
+                             const struct topic *topic, int32_t partitions);
 
 /* All borrowed, until plan_free(). */
 struct plan_input {

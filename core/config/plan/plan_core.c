@@ -200,9 +200,9 @@ static void plan_compare_partitions(struct plan_work *work,
         item = plan_add_topic(work, PLAN_ERROR, wanted, topic, "partitions");
         item->why = arena_printf(
             work->arena,
-            "Kafka cannot remove partitions: declare %d, or create another "
-            "topic and copy the records",
-            from);
+            "Kafka cannot remove partitions: declare %d, and use fewer with "
+            "active_partitions = %d and a partitioner",
+            from, wanted->partitions);
     }
     item->topic.from = from;
     item->topic.to = wanted->partitions;
@@ -326,6 +326,7 @@ static void plan_compare_topic(struct plan_work *work,
         int32_t companions = plan_count_companions(
             work, wanted, topic,
             MAX(topic->partitions_count, wanted->partitions));
+        size_t own = work->count;
 
         plan_compare_partitions(work, wanted, topic);
         plan_compare_copies(work, wanted, topic);
@@ -337,6 +338,7 @@ static void plan_compare_topic(struct plan_work *work,
             plan_compare_serializers(work, wanted, topic);
             plan_compare_plugin(work, wanted, topic, &after);
             plan_note_copy(work, topic, first);
+            plan_mark_barriers(work, topic, &after, own);
         }
     }
 }

@@ -14,7 +14,8 @@
 /* The topic before or after the change. */
 struct keys_side {
     struct look_plugin partitioner;
-    int32_t partitions;
+    int32_t lanes;      /* all partitions */
+    int32_t partitions; /* the active ones */
 };
 
 struct keys_job {
@@ -27,9 +28,25 @@ struct keys_job {
     struct key_spread spread;
     int32_t answers;
     int32_t first_answer;
+    int32_t clients_move; /* moved records that it leaves to their clients */
     bool answers_differ;
     bool reads_index_0;
 };
+
+/* wanted: the declared partitioner; NULL: the stored one. */
+static struct keys_side keys_side_of(const struct topic *topic,
+                                     const struct settings_plugin *wanted,
+                                     int32_t lanes)
+{
+    return (struct keys_side){
+        .lanes = lanes, .partitions = plan_count_active(topic, wanted, lanes)};
+}
+
+/* Where a record stays if its client hashes as Java's do. */
+static int32_t keys_hash(const struct keys_side *side, struct str key)
+{
+    return murmur2_partition(key, side->lanes) % side->partitions;
+}
 
 /* False: the records cannot be placed as the plan wants it. */
 static bool keys_open_sides(struct keys_job *job)
@@ -101,6 +118,7 @@ static const int32_t *keys_ask(struct keys_job *job,
         return NULL;
     }
     batch.partitions = side->partitions;
+    batch.has_inactive = side->partitions < side->lanes;
     batch.skips_keyed = str_eq(apply_to, STR_LIT("unkeyed"));
     batch.skips_unkeyed = str_eq(apply_to, STR_LIT("keyed"));
     batch.store.arena = arena;
@@ -168,11 +186,13 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     }
     if (from == PLUGIN_KEEP) {
         from = to == PLUGIN_KEEP
-                   ? murmur2_partition(key, job->before.partitions)
-                   : job->sample.partition;
+                   ? keys_hash(&job->before, key)
+                   : job->sample.partition % job->before.partitions;
     }
     if (to == PLUGIN_KEEP) {
-        to = murmur2_partition(key, job->after.partitions);
+        to = keys_hash(&job->after, key);
+        job->clients_move +=
+            from != to && job->before.lanes != job->after.lanes;
     }
     item->topic.keys_moved += from != to;
 }
@@ -196,11 +216,12 @@ static void keys_spread(struct keys_job *job, const struct record *record,
     if (to == PLUGIN_KEEP) {
         placed.partition =
             keys_settle(&job->before, before, record->key) == PLUGIN_KEEP &&
-                    job->before.partitions == job->after.partitions
-                ? job->sample.partition
-                : murmur2_partition(record->key, job->after.partitions);
+                    job->before.lanes == job->after.lanes &&
+                    job->before.partitions == job->before.lanes
+                ? job->sample.partition % job->after.partitions
+                : keys_hash(&job->after, record->key);
     }
-    key_spread_add(&job->spread, &placed, job->after.partitions);
+    key_spread_add(&job->spread, &placed, job->after.lanes);
 }
 
 /* peek's each_batch */
@@ -275,9 +296,13 @@ void plan_keys_count(const struct plan_look *look,
     struct keys_job job = {
         .sample = plan_sample_begin(look, used),
         .item = used->partitioner != NULL ? used->partitioner : used->growth,
-        .before.partitions = count,
-        .after.partitions =
-            used->growth != NULL ? used->growth->topic.to : count};
+        .before = keys_side_of(used->topic, NULL, count),
+        .after = keys_side_of(used->topic,
+                              used->partitioner != NULL
+                                  ? used->partitioner->topic.partitioner.wanted
+                                  : NULL,
+                              used->growth != NULL ? used->growth->topic.to
+                                                   : count)};
 
     must(job.item != NULL);
     if (job.sample.records > 0 && keys_open_sides(&job)) {
@@ -296,6 +321,16 @@ void plan_keys_count(const struct plan_look *look,
             STR_LIT("keys move if a client does not hash them as Java's do; "
                     "librdkafka needs partitioner=murmur2_random for that");
     }
+    if (job.item->topic.keeps_order && job.clients_move > 0) {
+        plan_warn(
+            arena, job.item,
+            arena_printf(
+                arena,
+                "%d of the last %d records could lose their order, because the "
+                "partitioner leaves them to their clients, which learn of new "
+                "partitions later: let it place every record with a key",
+                job.clients_move, job.item->topic.keys));
+    }
     if (used->partitioner != NULL && job.after.partitioner.state != NULL) {
         keys_warn_of_slips(&job, arena);
     }
@@ -312,12 +347,12 @@ struct plan_spread plan_keys_spread(const struct plan_look *look,
     struct plan_item unused = {0};
     struct keys_job job = {.sample = plan_sample_begin(look, used),
                            .item = &unused,
-                           .before.partitions = count,
-                           .after.partitions = count};
+                           .before = keys_side_of(used->topic, NULL, count),
+                           .after = keys_side_of(used->topic, NULL, count)};
 
     if (job.sample.records > 0 &&
-        plan_sample_open_stored(&job.sample, used->topic->partitioner, count,
-                                &job.after.partitioner)) {
+        plan_sample_open_stored(&job.sample, used->topic->partitioner,
+                                job.after.partitions, &job.after.partitioner)) {
         plan_sample_read(&job.sample, topics, keys_take_batch, &job);
     }
     plan_sample_close(&job.after.partitioner);
@@ -354,11 +389,12 @@ void plan_keys_try(const struct plan_look *look, const struct principal *caller,
                    const struct look_topic *used, size_t items,
                    struct plan_item *item, struct arena *arena)
 {
-    int32_t count = used->growth != NULL ? used->growth->topic.to
+    int32_t lanes = used->growth != NULL ? used->growth->topic.to
                                          : used->topic->partitions_count;
+    int32_t count = plan_item_partitions(item, used->topic, lanes);
     struct keys_job job = {.sample = plan_sample_begin(look, used),
                            .item = item,
-                           .after.partitions = count,
+                           .after = {.lanes = lanes, .partitions = count},
                            .shares = &item->topic.shares};
 
     if (job.sample.records > 0 &&

@@ -80,7 +80,9 @@ static void look_try_plugin(const struct plan_look *look,
             look->settings, &owner,
             lineup == NULL ? item->topic.partitioner.wanted : lineup->items,
             lineup == NULL ? 1 : lineup->count,
-            MAX(topic->partitions_count, owner.partitions), &why) != ERR_NONE) {
+            plan_item_partitions(
+                item, topic, MAX(topic->partitions_count, owner.partitions)),
+            &why) != ERR_NONE) {
         item->kind = PLAN_ERROR;
         item->why = arena_printf(arena, "%s", why.text);
     }

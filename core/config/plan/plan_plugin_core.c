@@ -292,6 +292,28 @@ static void plan_compare_stage(struct plan_work *work,
     item->failure = failure;
 }
 
+int32_t plan_count_active(const struct topic *topic,
+                          const struct settings_plugin *partitioner,
+                          int32_t partitions)
+{
+    struct attachment declared = {0};
+
+    if (partitioner == NULL) {
+        return attachment_active_count(topic->partitioner, partitions);
+    }
+    declared.active_partitions = partitioner->spec.active_partitions;
+    return attachment_active_count(&declared, partitions);
+}
+
+int32_t plan_item_partitions(const struct plan_item *item,
+                             const struct topic *topic, int32_t partitions)
+{
+    return plan_item_is_partitioner(item)
+               ? plan_count_active(topic, item->topic.wanted->partitioner,
+                                   partitions)
+               : partitions;
+}
+
 void plan_compare_plugin(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic,

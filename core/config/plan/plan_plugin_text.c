@@ -144,6 +144,9 @@ static void plan_words_text(struct arena *arena,
 {
     struct attachment_spec before = attachment_spec_of(now);
 
+    /* plan_topic_keys_text() shows these two. */
+    before.keep_order = wanted->spec.keep_order;
+    before.active_partitions = wanted->spec.active_partitions;
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL; at++) {
         struct str from = attachment_spec_get(&before, at);
@@ -202,14 +205,6 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
     if (source == NULL && !str_is_null(wanted->spec.narrow)) {
         text = arena_printf(arena, "%.*s, narrow %s", STR_ARG(text),
                             value_escape(arena, wanted->spec.narrow).ptr);
-    }
-    if (source == NULL && !str_is_null(wanted->spec.keep_order)) {
-        text = arena_printf(arena, "%.*s, keep_order true", STR_ARG(text));
-    }
-    if (source == NULL && !str_is_null(wanted->spec.active_partitions)) {
-        text =
-            arena_printf(arena, "%.*s, active_partitions %.*s", STR_ARG(text),
-                         STR_ARG(wanted->spec.active_partitions));
     }
     if (source == NULL || !str_eq(source->name, wanted->spec.plugin)) {
         plan_new_options_text(arena, wanted, &text);
@@ -391,15 +386,53 @@ static struct str plan_lineup_text(const struct plan_item *item,
                               from, to);
 }
 
+/* "; keep_order false -> true"; empty if the value stays. */
+static const char *plan_key_text(const char *key, const char *unset,
+                                 struct str from, struct str to, bool is_new,
+                                 struct arena *arena)
+{
+    if (str_eq(from, to)) {
+        return "";
+    }
+    from = str_is_null(from) ? str_of(unset) : from;
+    to = str_is_null(to) ? str_of(unset) : to;
+    return arena_printf(
+               arena, "; %s %.*s", key,
+               STR_ARG(plan_change_text(is_new ? to : from, to, arena)))
+        .ptr;
+}
+
+/* The keys of the topic that are stored with its partitioner. */
+static struct str plan_topic_keys_text(const struct plan_item *item,
+                                       struct arena *arena)
+{
+    static const struct attachment none;
+    const struct plan_plugin *pair = &item->topic.partitioner;
+    const struct attachment *from =
+        pair->attached == NULL ? &none : pair->attached;
+    bool is_new = plan_adds_to_new_topic(item);
+
+    if (pair->wanted == NULL) {
+        return STR_LIT("");
+    }
+    return arena_printf(
+        arena, "%s%s",
+        plan_key_text("keep_order", "false", from->keep_order,
+                      pair->wanted->spec.keep_order, is_new, arena),
+        plan_key_text("active_partitions", "all", from->active_partitions,
+                      pair->wanted->spec.active_partitions, is_new, arena));
+}
+
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
 {
     if (plan_item_has_lineup(item)) {
         return plan_lineup_text(item, arena);
     }
-    return arena_printf(arena, "%s%s%s%.*s",
+    return arena_printf(arena, "%s%s%s%s%.*s",
                         plan_pair_text(&item->topic.partitioner,
                                        plan_adds_to_new_topic(item), arena)
                             .ptr,
+                        plan_topic_keys_text(item, arena).ptr,
                         plan_origin_text(item, item->origin, arena).ptr,
                         item->why.len > 0 ? "; warning: " : "",
                         STR_ARG(item->why));

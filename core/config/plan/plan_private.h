@@ -63,6 +63,11 @@ void plan_compare_plugin(struct plan_work *work,
                          const struct topic *topic,
                          const struct topic_settings *after);
 
+/* plan_barrier_core.c: applies keep_order to the topic's items, which begin at
+ * `first`. */
+void plan_mark_barriers(struct plan_work *work, const struct topic *topic,
+                        const struct topic_settings *after, size_t first);
+
 /* Completes the source and the digest; gives whether nothing changes. */
 bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin);
 

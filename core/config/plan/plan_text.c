@@ -43,6 +43,23 @@ static struct str plan_subject(const struct plan_item *item,
                         has_part ? item->part : "");
 }
 
+/* The item's line, and how apply keeps each key's order. */
+static struct str plan_order_text(const struct plan_topic *topic,
+                                  struct str text, struct arena *arena)
+{
+    struct barrier_groups readers = {topic->readers,
+                                     (int32_t)topic->readers_count};
+
+    if (topic->keys_moved > 0) {
+        text = arena_printf(arena, "%.*s; %s", STR_ARG(text),
+                            plan_moved_text(topic, arena).ptr);
+    }
+    return arena_printf(
+        arena, "%.*s; keeps each key's order, and waits for %s", STR_ARG(text),
+        readers.count == 0 ? "no reader"
+                           : barrier_groups_text(readers, arena).ptr);
+}
+
 static void plan_say(const struct plan_teller *to, char mark, struct str text)
 {
     static const char *const notes[PLAN_KINDS] = {[PLAN_ERROR] = "[error]"};
@@ -53,9 +70,12 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
                              .text = text,
                              .note = str_of(note == NULL ? "" : note)};
 
+    if (item->topic.keeps_order && mark == '~') {
+        line.text = plan_order_text(&item->topic, text, to->arena);
+    }
     if (!str_is_null(item->failure)) {
-        line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
-                                 text.len > 0 ? "; " : "",
+        line.text = arena_printf(to->arena, "%.*s%swarning: %s",
+                                 STR_ARG(line.text), text.len > 0 ? "; " : "",
                                  value_escape(to->arena, item->failure).ptr);
     }
     if (!str_is_null(item->masking) && mark != PLAN_MARK_WARNING) {

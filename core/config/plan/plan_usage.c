@@ -442,6 +442,31 @@ static void usage_take_member(void *arg, const struct jsontree *row)
     }
 }
 
+/* How the topic's moved keys could keep their order; NULL: it has keep_order.
+ */
+static const char *usage_advise_order(const struct look_topic *used)
+{
+    const struct topic *topic = used->topic;
+    const struct attachment_spec *wanted =
+        used->partitioner == NULL
+            ? NULL
+            : &used->partitioner->topic.partitioner.wanted->spec;
+
+    if (wanted == NULL ? topic_keeps_order(topic)
+                       : !str_is_null(wanted->keep_order)) {
+        return NULL;
+    }
+    if (!topic_has_partitioner(topic) ||
+        topic->partitioner->mode != ATTACHMENT_LIVE) {
+        return "first apply the partitioner murmur2 or crc32, then this change "
+               "with keep_order = true";
+    }
+    return wanted == NULL || str_eq(wanted->words.mode, STR_LIT("live"))
+               ? "set keep_order = true"
+               : "first apply the partitioner murmur2 or crc32 with keep_order "
+                 "= true";
+}
+
 /* streams: from streams_apps_find(). */
 static void usage_count_keys(struct usage *usage, const struct look_topic *used,
                              size_t topics, const struct map *streams,
@@ -454,8 +479,10 @@ static void usage_count_keys(struct usage *usage, const struct look_topic *used,
 
     plan_keys_count(usage->look, used, topics, arena);
     found->is_compacted = (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+    found->order_remedy = found->is_compacted ? NULL : usage_advise_order(used);
     for (const struct streams_app *app = map_find(streams, used->topic->name);
-         app != NULL && found->spread.stray > 0; app = app->next) {
+         app != NULL && found->spread.stray + found->keys_moved > 0;
+         app = app->next) {
         *ARRAY_PUSH_LEAN(arena, found->streams, found->streams_count) =
             arena_str(arena, app->group_id);
     }

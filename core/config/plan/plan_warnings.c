@@ -14,20 +14,30 @@ static void warnings_add(struct plan_warnings *list, struct arena *arena,
     *ARRAY_PUSH_LEAN(arena, list->texts, list->count) = text;
 }
 
+struct str plan_moved_text(const struct plan_topic *topic, struct arena *arena)
+{
+    double percent = 100.0 * topic->keys_moved / topic->keys;
+
+    return arena_printf(
+        arena, "%.*f %% of the last %d records%s would go to another partition",
+        percent < 1 ? 2 : 0, percent, topic->keys,
+        topic->has_unkeyed ? "" : " with a key");
+}
+
 static void warnings_add_keys(struct plan_warnings *list,
                               const struct plan_item *item, struct arena *arena)
 {
     const char *which = item->topic.has_unkeyed ? "" : " with a key";
 
-    if (item->topic.keys_moved > 0) {
-        double percent = 100.0 * item->topic.keys_moved / item->topic.keys;
+    if (item->topic.keys_moved > 0 && !item->topic.keeps_order) {
+        struct str text = plan_moved_text(&item->topic, arena);
 
         warnings_add(list, arena,
-                     arena_printf(arena,
-                                  "%.*f %% of the last %d records%s would go "
-                                  "to another partition",
-                                  percent < 1 ? 2 : 0, percent,
-                                  item->topic.keys, which));
+                     item->topic.order_remedy == NULL
+                         ? text
+                         : arena_printf(arena,
+                                        "%s; to keep each key's order, %s",
+                                        text.ptr, item->topic.order_remedy));
     }
     if (item->topic.keys_failed > 0) {
         warnings_add(
@@ -118,7 +128,18 @@ static void warnings_add_readers(struct plan_warnings *list,
                          "tombstone has no fields, so place by the key",
                          spread->apart, spread->apart == 1 ? "" : "s"));
     }
-    if (topic->streams_count > 0) {
+    if (topic->streams_count > 0 && topic->keys_moved > 0) {
+        warnings_add(
+            list, arena,
+            arena_printf(
+                arena,
+                "the state of %s would not follow the moved keys, because each "
+                "partition has its own: reset the application afterwards, or "
+                "copy the records to a new topic",
+                plan_streams_text(topic->streams, topic->streams_count, arena)
+                    .ptr));
+    }
+    if (topic->streams_count > 0 && spread->stray > 0) {
         warnings_add(
             list, arena,
             arena_printf(

@@ -13,6 +13,8 @@ struct plan_warnings {
 
 struct plan_warnings plan_warnings_of(const struct plan_item *item,
                                       struct arena *arena);
+/* "75 % of the last 100 records would go to another partition" */
+struct str plan_moved_text(const struct plan_topic *topic, struct arena *arena);
 /* "100 records", "at least 7 records". In the arena. */
 const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena);
 

@@ -37,6 +37,9 @@ enum err settings_stored_describe(struct settings_plugin *plugin,
     struct plugin_program *program = NULL;
     enum err err;
 
+    if (topic != NULL && attachment_is_partitioner(plugin->spec.stage)) {
+        spec.partitions = topic->active_count;
+    }
     runner_specify(plugin->spec.stage, memory_bytes, &spec);
     err = plugin_program_new(&spec, &program, why);
     if (err) {

@@ -146,6 +146,9 @@ plugin_set_load_program(const struct plugin_set_load *load,
         .time_factor = load->time_factor,
         .before = before == NULL ? NULL : runner_program(before)};
 
+    if (load->topic != NULL && attachment_is_partitioner(a->stage)) {
+        spec.partitions = load->topic->active_count;
+    }
     runner_specify(a->stage, load->memory_bytes, &spec);
     if (runner_load_program(source->files, source->files_count, spec, &program,
                             why) != ERR_NONE) {

@@ -210,7 +210,8 @@ struct plugin_batch {
     const struct str *plain_values;
     const struct plugin_context *context;
     int32_t lane;       /* the partition that the client addressed */
-    int32_t partitions; /* of the topic */
+    int32_t partitions; /* the topic's active ones */
+    bool has_inactive;  /* it has more, and the lane may be one of those */
     /* Gives record.partition in place of the lane; may be NULL. */
     const struct narrow_choice *choice;
     /* For each partition, whether it takes writes now. NULL: all do. */

@@ -190,12 +190,16 @@ static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
     if (!is_whole || home < 0 || home >= batch->partitions) {
         run->plugin->wrong_home_max =
             MAX(run->plugin->wrong_home_max, (int64_t)home);
-        plugin_refuse(run->plugin, PLUGIN_PARTITION,
-                      lua_pushfstring(
-                          lua,
-                          "returned %s for a topic with %d partitions (0-%d)",
-                          luaL_tolstring(lua, -2, NULL), (int)batch->partitions,
-                          (int)batch->partitions - 1));
+        plugin_refuse(
+            run->plugin, PLUGIN_PARTITION,
+            lua_pushfstring(
+                lua,
+                batch->has_inactive
+                    ? "returned %s for a topic with active_partitions = %d "
+                      "(0-%d)"
+                    : "returned %s for a topic with %d partitions (0-%d)",
+                luaL_tolstring(lua, -2, NULL), (int)batch->partitions,
+                (int)batch->partitions - 1));
     }
     batch->homes[batch->progress.count - 1] = (int32_t)home;
 }
@@ -340,7 +344,10 @@ enum plugin_turn plugin_partition_turn(struct plugin *plugin,
         return PLUGIN_TURN_DONE;
     }
     *plugin->record = (struct plugin_record){
-        .partition = batch->lane, .choice = batch->choice, .is_there = true};
+        .partition = batch->lane,
+        .active = batch->has_inactive ? batch->partitions : 0,
+        .choice = batch->choice,
+        .is_there = true};
     plugin->batch = batch;
     plugin->host.random = at->random;
     has_overrun = !plugin_loop_once(plugin, &loop, at->has_overrun);

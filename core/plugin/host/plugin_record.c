@@ -115,6 +115,16 @@ void plugin_push_headers(lua_State *lua, const struct record *record)
     }
 }
 
+/* Where the record stays if no partitioner places it. */
+static int32_t plugin_record_partition(const struct plugin_record *it,
+                                       struct str key)
+{
+    int32_t lane =
+        it->choice == NULL ? it->partition : narrow_choose(it->choice, key);
+
+    return it->active > 0 ? lane % it->active : lane;
+}
+
 static lua_Integer plugin_size(struct str s)
 {
     return str_is_null(s) ? -1 : (lua_Integer)s.len;
@@ -162,9 +172,7 @@ static void plugin_push_field(lua_State *lua, struct plugin_record *it,
         return;
     case FIELD_PARTITION:
         it->was_partition_read = true;
-        lua_pushinteger(lua, it->choice == NULL
-                                 ? it->partition
-                                 : narrow_choose(it->choice, record->key));
+        lua_pushinteger(lua, plugin_record_partition(it, record->key));
         return;
     case FIELD_KEY_SIZE:
         lua_pushinteger(lua, plugin_size(record->key));

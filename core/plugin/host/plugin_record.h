@@ -21,7 +21,8 @@ struct plugin_record {
     int64_t timestamp;
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */
-    const struct narrow_choice *choice;   /* overrides partition; may be NULL */
+    int32_t active; /* above 0: record.partition is modulo this */
+    const struct narrow_choice *choice; /* overrides partition; may be NULL */
     bool is_there;
     bool was_read; /* the script has learned more than the key from it */
     bool was_partition_read;

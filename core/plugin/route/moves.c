@@ -82,7 +82,7 @@ static struct spread_batch moves_describe(const struct runner *runner,
     record_iter_init(&iter, ask->header, ask->payload);
     for (int32_t i = 0;
          i < MOVES_SAMPLE_RECORDS && record_iter_next(&iter, &record); i++) {
-        spread_add_key(&batch, record.key, ask->partitions);
+        spread_add_key(&batch, record.key, ask->lanes);
     }
     return batch;
 }
@@ -101,7 +101,8 @@ void moves_note(struct runner *runner, const struct partitioner_ask *ask)
     if (runner_attachment(runner)->mode != ATTACHMENT_LIVE) {
         return;
     }
-    if (is_bad) {
+    /* Clients hash over all partitions, so no setting of theirs would help. */
+    if (is_bad && ask->partitions == ask->lanes) {
         split.hash = moves_find_hash(ask);
     }
     if (!split.is_narrow) {

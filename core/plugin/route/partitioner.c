@@ -2,7 +2,8 @@
  *
  * Unless the attachment exempts the client, the script gives each record a home
  * or a verdict. Undecided records stay, and on_error applies to the records at
- * which the script has failed. */
+ * which the script has failed. A record cannot stay in an inactive partition:
+ * it goes to its lane modulo the number of active ones. */
 #include "plugin/route/partitioner.h"
 
 #include "base/murmur2.h"
@@ -80,7 +81,8 @@ static void partitioner_choose_for_client(struct partitioner_ask *ask)
     record_iter_init(&iter, ask->header, ask->payload);
     for (int32_t i = 0; i < count && record_iter_next(&iter, &record); i++) {
         if (ask->homes[i] == PLUGIN_KEEP) {
-            ask->homes[i] = narrow_choose(&ask->choice, record.key);
+            ask->homes[i] =
+                narrow_choose(&ask->choice, record.key) % ask->partitions;
         }
     }
 }
@@ -109,9 +111,10 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
     }
     for (int32_t i = 0; i < ask->header->record_count; i++) {
         if (ask->homes[i] == PLUGIN_KEEP) {
-            ask->homes[i] = ask->lane;
+            ask->homes[i] = ask->lane % ask->partitions;
             uses_lane = true;
-        } else if (ask->homes[i] != ask->lane) {
+        }
+        if (ask->homes[i] != ask->lane) {
             all_stay = false;
             moved += ask->homes[i] >= 0;
         }
@@ -153,7 +156,7 @@ partitioner_group_failures(const struct plugin_batch *batch)
 /* Whether failures refuse the batch. An error of the script repeats for its
  * key, so the fallback always gives that key the same partition. Other failures
  * pass, and would leave the key in two partitions, where compaction cannot
- * remove its old value. */
+ * remove its old value, and where its records have no order. */
 static bool partitioner_refuses(const struct attachment *partitioner,
                                 const struct partitioner_ask *ask,
                                 bool is_absent)
@@ -163,7 +166,8 @@ static bool partitioner_refuses(const struct attachment *partitioner,
         return false;
     }
     return partitioner->on_error == ATTACHMENT_REJECT ||
-           (ask->is_compacted && (is_absent || ask->batch.overruns.count > 0));
+           ((ask->is_compacted || ask->keeps_order) &&
+            (is_absent || ask->batch.overruns.count > 0));
 }
 
 /* Ends the call, and reports the batch's failures. */
@@ -195,8 +199,9 @@ static enum partitioner_verdict partitioner_judge(struct runner *runner,
         return partitioner_settle(runner, ask, batch);
     }
     if (partitioner->on_error != ATTACHMENT_REJECT) {
-        (void)why_wrap(&ask->reason, ERR_INVALID,
-                       "a compacted topic cannot store the key elsewhere");
+        (void)why_wrap(
+            &ask->reason, ERR_INVALID, "a %s cannot store the key elsewhere",
+            ask->is_compacted ? "compacted topic" : "topic with keep_order");
     }
     return PARTITIONER_FAILS;
 }
@@ -320,6 +325,7 @@ static void partitioner_begin(const struct attachment *partitioner,
         .context = ask->context,
         .lane = ask->lane,
         .partitions = ask->partitions,
+        .has_inactive = ask->partitions < ask->lanes,
         .available = ask->available,
         .skips_keyed = partitioner->apply_to == ATTACHMENT_UNKEYED,
         .skips_unkeyed = partitioner->apply_to == ATTACHMENT_KEYED,
@@ -328,7 +334,7 @@ static void partitioner_begin(const struct attachment *partitioner,
     if (ask->choice.partitions == 0 &&
         ask->lane < narrow_listed(partitioner->narrow, &client)) {
         ask->choice = (struct narrow_choice){
-            .partitions = ask->partitions,
+            .partitions = ask->lanes,
             .unkeyed = partitioner_pick(ask),
             .is_crc32 =
                 narrow_is_crc32(partitioner->narrow, ask->is_librdkafka)};

@@ -19,11 +19,13 @@ struct partitioner_ask {
     bool is_librdkafka;
     uint64_t sender; /* stands for the client's connection */
     int32_t lane;
-    int32_t partitions;
+    int32_t lanes;         /* all partitions of the topic */
+    int32_t partitions;    /* the active ones */
     const bool *available; /* as in struct plugin_batch */
     int64_t now_ms;        /* monotonic, above 0 */
     unsigned thread;       /* env_compute_thread() */
     bool is_compacted;
+    bool keeps_order;
     bool is_late;        /* the client has given this batch up */
     struct arena *arena; /* of the reasons */
     /* Out: for each record a partition, PLUGIN_DEAD_LETTER or PLUGIN_REJECTED,

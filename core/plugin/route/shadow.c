@@ -9,7 +9,7 @@ static int32_t shadow_live_home(const struct partitioner_ask *live,
 {
     if (verdict == PARTITIONER_STAYS || verdict == PARTITIONER_SKIPS ||
         live->homes[index] == PLUGIN_KEEP) {
-        return live->lane;
+        return live->lane % live->partitions;
     }
     return live->homes[index] == PLUGIN_FAILED ||
                    (verdict == PARTITIONER_FAILS &&

@@ -129,23 +129,25 @@ static bool sift_all_stay(const struct sift *sift)
 
 /* --- the partitioner --- */
 
-/* Marks the partitions that have a leader and enough in-sync replicas. NULL if
- * all have, and also if none has: scripts never get an empty list. */
+/* Marks the active partitions that have a leader and enough in-sync replicas.
+ * NULL if all have, and also if none has: scripts never get an empty list. */
 static const bool *sift_find_available(struct sift *sift)
 {
     const struct topic *topic = sift->job->topic;
     bool *available;
+    int32_t count = 0;
 
     if (topic->writable_count == 0 ||
         topic->writable_count == topic->partitions_count) {
         return NULL;
     }
-    available = arena_array(&sift->arena, (size_t)topic->partitions_count,
-                            sizeof(bool));
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
+    available =
+        arena_array(&sift->arena, (size_t)topic->active_count, sizeof(bool));
+    for (int32_t i = 0; i < topic->active_count; i++) {
         available[i] = topic_partition_is_writable(&topic->partitions[i]);
+        count += available[i];
     }
-    return available;
+    return count == 0 || count == topic->active_count ? NULL : available;
 }
 
 /* Errors: for the client, if the partitioner rejected records. */
@@ -207,10 +209,12 @@ static void sift_prepare_partitioners(struct sift *sift)
         .is_librdkafka = sift->asker->is_librdkafka,
         .sender = sift->asker->sender,
         .lane = sift->asker->partition,
-        .partitions = sift->plan.partitions,
+        .lanes = sift->plan.partitions,
+        .partitions = job->topic->active_count,
         .available = sift_find_available(sift),
         .now_ms = job->now_ms,
         .is_compacted = sift->asker->rules.needs_keys,
+        .keeps_order = topic_keeps_order(job->topic),
         .arena = &sift->arena,
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),

@@ -39,7 +39,9 @@ static struct str lacks_list_differences(struct str list,
         struct str name = arena_str(arena, at->name);
         int64_t hash = jsontree_number(other, name.ptr);
 
-        if (hash != at->whole && (hash < 0 || !skips_shared)) {
+        /* keep_order has no effect on where a key goes. */
+        if (hash != at->whole && (hash < 0 || !skips_shared) &&
+            !str_eq(name, STR_LIT("keep_order"))) {
             list = arena_printf(arena, "%s%s%s", list.ptr,
                                 list.len > 0 ? ", " : "", name.ptr);
         }

@@ -36,6 +36,7 @@ static void json_plugin(struct json *outer, const char *name,
         return;
     }
     spec = attachment_spec_of(attached);
+    spec.keep_order = spec.active_partitions = STR_NULL; /* keys of the topic */
     object = jsonwrite_object(outer, name);
     JSON_ADD(&object, JSON_TEXT("plugin", spec.plugin),
              JSON_NUMBER("generation", attached->generation),
@@ -77,6 +78,14 @@ static void json_topic(FILE *out, const struct export_topic *topic)
     JSON_ADD(&row, JSON_OPTIONAL(JSON_TEXT("owner", topic->owner)),
              JSON_OPTIONAL(JSON_TEXT("description", topic->description)),
              JSON_IF(topic->is_protected, JSON_BOOL("protect", true)));
+    if (topic->partitioner != NULL) {
+        JSON_ADD(
+            &row,
+            JSON_IF(!str_is_null(topic->partitioner->keep_order),
+                    JSON_BOOL("keep_order", true)),
+            JSON_OPTIONAL(JSON_RAW("active_partitions",
+                                   topic->partitioner->active_partitions)));
+    }
     json_configs(&row, &topic->configs, true);
     json_configs(&row, &topic->configs, false);
     json_plugin(&row, "partitioner", topic->partitioner);

@@ -160,6 +160,13 @@ static void file_write_partitioner(struct file_writer *w,
                      attached == topic->shadow ? ":shadow" : ""),
         4, w->out);
     fputs(",\n", w->out);
+    if (!str_is_null(attached->keep_order)) {
+        fputs("    keep_order = true,\n", w->out);
+    }
+    if (!str_is_null(attached->active_partitions)) {
+        fprintf(w->out, "    active_partitions = %.*s,\n",
+                STR_ARG(attached->active_partitions));
+    }
 }
 
 /* A factor that nobody chose would change the replicas of another cluster. */

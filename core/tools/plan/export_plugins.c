@@ -237,6 +237,7 @@ void export_plugins_write(struct export_plugins *plugins,
     struct jsonscan_value key;
     struct jsonscan_value value;
 
+    spec.keep_order = spec.active_partitions = STR_NULL; /* keys of the topic */
     if (str_is_null(spec.plugin)) {
         fputs("false", out);
         return;

@@ -127,22 +127,27 @@ static void decide_settle(const struct decide *decide, int32_t home,
     } else if (home == PLUGIN_REJECTED || on_error == ATTACHMENT_REJECT) {
         decision->fate = CHAIN_REJECT;
     } else if (on_error == ATTACHMENT_MURMUR2 && !str_is_null(key)) {
-        decision->to = murmur2_partition(key, decide->partitions);
+        decision->to = murmur2_partition(key, decide_count_active(decide));
     }
 }
 
+static bool decide_is_compacted(const struct decide *decide)
+{
+    return decide->checks != NULL && (decide->checks->settings.cleanup_policy &
+                                      TOPIC_CLEANUP_COMPACT) != 0;
+}
+
 /* Whether a broker would reject a failed record in place of applying on_error,
- * as plugin/route/partitioner.c does on a compacted topic after an exceeded
- * limit. */
+ * as plugin/route/partitioner.c does after an exceeded limit, if the topic is
+ * compacted or has keep_order. */
 static bool decide_refuses_fallback(const struct decide *decide,
                                     const struct plugin_batch *batch)
 {
     enum attachment_on_error on_error =
         decide->partitioner.attachment->on_error;
 
-    return batch->overruns.count > 0 && decide->checks != NULL &&
-           (decide->checks->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) !=
-               0 &&
+    return batch->overruns.count > 0 &&
+           (decide_is_compacted(decide) || decide->keeps_order) &&
            on_error != ATTACHMENT_REJECT && on_error != ATTACHMENT_DEAD_LETTER;
 }
 
@@ -159,6 +164,8 @@ static void decide_place(struct decide *decide, struct arena *arena,
     batch->store.arena = arena;
     batch->homes = arena_array(arena, (size_t)batch->header->record_count,
                                sizeof(*batch->homes));
+    batch->partitions = decide_count_active(decide);
+    batch->has_inactive = batch->partitions < decide->partitions;
     batch->is_strict = decide->is_strict;
     batch->skips_keyed = apply_to == ATTACHMENT_UNKEYED;
     batch->skips_unkeyed = apply_to == ATTACHMENT_KEYED;
@@ -172,16 +179,18 @@ static void decide_place(struct decide *decide, struct arena *arena,
         int32_t home = batch->homes[i];
 
         item = item->next;
+        decision->to %= batch->partitions;
         if (home >= 0) {
             decision->to = home;
         } else if (home == PLUGIN_FAILED &&
                    decide_refuses_fallback(decide, batch)) {
             decision->fate = CHAIN_REJECT;
             decision->why =
-                arena_printf(&decide->arena,
-                             "a compacted topic cannot store the key "
-                             "elsewhere: %.*s",
-                             STR_ARG(batch->reasons[i]))
+                arena_printf(
+                    &decide->arena, "a %s cannot store the key elsewhere: %.*s",
+                    decide_is_compacted(decide) ? "compacted topic"
+                                                : "topic with keep_order",
+                    STR_ARG(batch->reasons[i]))
                     .ptr;
             decision->reason = decision->why;
         } else if (home != PLUGIN_KEEP) {

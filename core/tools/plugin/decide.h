@@ -76,6 +76,8 @@ struct decide {
      * context's. */
     struct str record_topic;
     int32_t partitions;
+    int32_t active; /* the partitioner chooses among so many; 0: among all */
+    bool keeps_order;
     /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */
     int32_t records_max;
     /* Decisions, in the order of the records; valid until it returns. */
@@ -105,6 +107,11 @@ MUST_USE enum err decide_add(struct decide *decide,
 /* Decides about all records that are queued. */
 MUST_USE enum err decide_flush(struct decide *decide, struct why *why);
 void decide_free(struct decide *decide);
+
+static inline int32_t decide_count_active(const struct decide *decide)
+{
+    return decide->active > 0 ? decide->active : decide->partitions;
+}
 
 /* The topic that stores the records: for a view, its source. */
 static inline struct str decide_source(const struct decide *decide)

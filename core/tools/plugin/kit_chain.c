@@ -10,7 +10,8 @@
 struct kit_declared {
     const struct settings_plugin *items[KIT_CHAIN_MAX];
     int32_t count;
-    int32_t partitions; /* 0: the config has no such topic */
+    int32_t partitions;     /* 0: the config has no such topic */
+    struct attachment live; /* has only the two keys of the topic */
 };
 
 static void kit_chain_declare(struct kit_declared *declared,
@@ -83,6 +84,11 @@ static void kit_chain_list(const struct kit_chain *chain,
                                    out);
         kit_chain_declare(out, topic->partitioner);
         kit_chain_declare(out, topic->shadow);
+        if (topic->partitioner != NULL) {
+            out->live.keep_order = topic->partitioner->spec.keep_order;
+            out->live.active_partitions =
+                topic->partitioner->spec.active_partitions;
+        }
     } else if (view != NULL) {
         kit_chain_list_serializers(chain, view->source_partitions,
                                    view->serializers, out);
@@ -214,9 +220,29 @@ static enum err kit_chain_settle(struct kit *kit, struct why *why)
     return err;
 }
 
+/* A partitioner gets only the active partitions. The kind of a plugin that is
+ * not declared is known only after a first load. */
+static enum err kit_chain_load(struct kit *kit, struct str options,
+                               const struct decide *decide, struct why *why)
+{
+    int32_t first = kit->declared == NULL ||
+                            attachment_is_partitioner(kit->declared->spec.stage)
+                        ? decide->active
+                        : decide->partitions;
+    enum err err = kit_load(kit, options, first, why);
+
+    if (err || first == decide->partitions ||
+        plugin_program_manifest(kit->program)->kind_id == PLUGIN_PARTITIONER) {
+        return err;
+    }
+    plugin_program_unref(kit->program);
+    kit->program = NULL;
+    return kit_load(kit, options, decide->partitions, why);
+}
+
 /* given: the JSON object of --option. Returns false after a report. */
 static bool kit_chain_start(struct kit *kit, struct str given,
-                            int32_t partitions)
+                            const struct decide *decide)
 {
     struct complaints found = {.arena = &kit->arena};
     struct str options = given;
@@ -229,7 +255,7 @@ static bool kit_chain_start(struct kit *kit, struct str given,
         }
     }
     if (kit_chain_settle(kit, &why) ||
-        kit_load(kit, options, partitions, &why) ||
+        kit_chain_load(kit, options, decide, &why) ||
         plugin_open(kit->program, &kit->plugin, &why)) {
         print_text(stderr, kit_report(kit, &why));
         return false;
@@ -359,6 +385,9 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
         !kit_partitions(args, declared.partitions, &decide->partitions)) {
         return ARGS_MISUSED;
     }
+    decide->active =
+        attachment_active_count(&declared.live, decide->partitions);
+    decide->keeps_order = !str_is_null(declared.live.keep_order);
     if (args->operand_count > 0
             ? kit_chain_find_operand(chain, args->operands[0], &declared, &why)
             : kit_chain_find_all(chain, &declared, &why)) {
@@ -372,7 +401,7 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
         chain->kits[i].topic = chain->topic;
         chain->kits[i].logs_all = chain->logs_all;
         chain->kits[i].settings = chain->settings;
-        if (!kit_chain_start(&chain->kits[i], options, decide->partitions)) {
+        if (!kit_chain_start(&chain->kits[i], options, decide)) {
             return ARGS_FAILED;
         }
     }
