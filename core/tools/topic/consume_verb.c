@@ -6,7 +6,8 @@
  *
  * The round of consume_run(), until --to, --count, Ctrl-C, a failure or a
  * reader that closed the output:
- * 1. receiver_poll() writes records to stdout.
+ * 1. receiver_poll() writes records to stdout. If they have an end and their
+ * keys are printed, they pass a merge, so that a copy keeps each key's order.
  * 2. stdout is flushed.
  * 3. In a group: a heartbeat when it is due; every few seconds, and before a
  *    rebalance, the positions are committed.
@@ -22,6 +23,7 @@
 #include "tools/cli/record_json.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/member.h"
+#include "tools/client/interleave_core.h"
 #include "tools/client/place.h"
 #include "tools/client/receiver.h"
 #include "tools/client/share_member.h"
@@ -44,6 +46,10 @@ enum {
     CONSUME_COMMIT_MS = 5000,
     CONSUME_PATIENCE_MS = 60000,
     CONSUME_QUEUE_RECORDS = 500, /* of one fetch */
+    /* How far a merge looks ahead: in all partitions, and in each. */
+    CONSUME_LOOK_BYTES = 16 << 20,
+    CONSUME_LOOK_BYTES_MIN = 64 << 10,
+    CONSUME_LOOK_BYTES_MAX = 1 << 20,
 };
 
 struct consume_job {
@@ -66,6 +72,8 @@ struct consume_job {
     bool failed;           /* nothing more can be written */
     struct member *member; /* NULL: alone */
     struct receiver receiver;
+    struct interleave merge; /* a queue for each partition ... */
+    int64_t *ends;           /* ... and its end; NULL: there is no merge */
     bool joined;
     bool told_pending;
     bool told_from;        /* whether --from or the group's offsets apply */
@@ -158,6 +166,65 @@ static bool consume_take(void *arg, const struct receiver_record *in)
         job->left--;
     }
     return job->left != 0 && !client_stop;
+}
+
+/* receiver_cb */
+static bool consume_queue(void *arg, const struct receiver_record *in)
+{
+    struct consume_job *job = arg;
+
+    interleave_add(&job->merge, in->partition, in);
+    return true;
+}
+
+/* A given offset may lie in the future, and would stop the other partitions. */
+static void consume_begin_merge(struct consume_job *job)
+{
+    int32_t count = job->receiver.partition_count;
+
+    /* Each partition's number must be its place. They are sorted. */
+    if (count < 2 || job->receiver.partitions[0].index != 0 ||
+        job->receiver.partitions[count - 1].index != count - 1 ||
+        !job->has_to || job->to.kind == PLACE_OFFSET ||
+        !(job->json || job->keys)) {
+        return;
+    }
+    job->ends = arena_array(&job->arena, (size_t)count, sizeof(*job->ends));
+    for (int32_t i = 0; i < count; i++) {
+        job->ends[job->receiver.partitions[i].index] =
+            job->receiver.partitions[i].end;
+    }
+    job->receiver.take = consume_queue;
+    job->receiver.partition_bytes =
+        MIN(MAX(CONSUME_LOOK_BYTES / count, (int32_t)CONSUME_LOOK_BYTES_MIN),
+            (int32_t)CONSUME_LOOK_BYTES_MAX);
+    interleave_init(&job->merge, count, (size_t)job->receiver.partition_bytes);
+}
+
+/* Fetches only the partitions that the merge waits for, and writes the records
+ * that it gives. Those that have come before an error are written too. */
+static enum err consume_poll_merged(struct consume_job *job, struct why *why)
+{
+    struct receiver_partition *parts = job->receiver.partitions;
+    const struct receiver_record *record;
+    enum err err;
+
+    for (int32_t i = 0; i < job->receiver.partition_count; i++) {
+        if (!interleave_needs(&job->merge, parts[i].index)) {
+            parts[i].end = parts[i].position;
+        }
+    }
+    err = receiver_poll(&job->receiver, CONSUME_WAIT_MS, why);
+    for (int32_t i = 0; i < job->receiver.partition_count; i++) {
+        parts[i].end = job->ends[parts[i].index];
+        if (err || parts[i].position >= parts[i].end) {
+            interleave_end(&job->merge, parts[i].index);
+        }
+    }
+    while (!client_stop && (record = interleave_next(&job->merge)) != NULL &&
+           consume_take(job, record)) {
+    }
+    return err;
 }
 
 /* Leaves only the given partitions in the topic. */
@@ -361,6 +428,9 @@ static enum err consume_begin_alone(struct consume_job *job, struct why *why)
     if (!err) {
         err = consume_begin(job, topic, &arena, why);
     }
+    if (!err) {
+        consume_begin_merge(job);
+    }
     arena_reset(&arena);
     return err;
 }
@@ -486,6 +556,8 @@ static enum err consume_run(struct consume_job *job, struct why *why)
     while (!err && !consume_is_done(job)) {
         if (job->receiver.partition_count == 0) {
             client_sleep(job->cli.client, CONSUME_WAIT_MS);
+        } else if (job->ends != NULL) {
+            err = consume_poll_merged(job, why);
         } else {
             err = receiver_poll(&job->receiver, CONSUME_WAIT_MS, why);
         }
@@ -691,6 +763,7 @@ int consume_verb(const struct args *args)
                 job.schemas.why.text);
     }
     where_miss_fini(&job.miss);
+    interleave_fini(&job.merge);
     member_close(job.member);
     arena_reset(&job.arena);
     cli_check(&job.cli, err);

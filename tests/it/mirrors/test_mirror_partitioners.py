@@ -33,6 +33,11 @@ def test_another_partitioner_gets_a_warning(tmp_path, start_broker):
             homes='{"a": 1, "b": [2, 1]}')
     assert ('the order of keys in topic "t", which has a partitioner that '
             "differs here in its code, options, on_error,") in drill()
+    declare(main, rule)
+    declare(main, rule + ", keep_order = true")
+    assert "would lack nothing" in drill()
+    declare(main, rule + ", active_partitions = 1")
+    assert "differs here in its active_partitions," in drill()
     declare(main, "false")
     said = standby.run("mirror", "promote", "old", "--yes")
     assert "which has a live partitioner only here" in said
