@@ -163,7 +163,7 @@ def test_a_command_and_a_plan_have_the_same_warnings(site):
     altered = re.findall("warning: topic t: (.*)", site.run(
         "topic", "alter", "t", "--config", "retention.ms=6m", "--partitions",
         4, "--dry-run"))
-    assert planned == altered and len(planned) == 2
+    assert planned == altered and len(planned) == 3
 
 
 def test_a_dry_run_fails_where_the_change_would(site):

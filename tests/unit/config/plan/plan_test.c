@@ -246,8 +246,8 @@ static void refuses_fewer_partitions_and_does_the_rest(void **state)
     expect(&w,
            "~ topic a: retention.ms 604800000 (7d) by default -> 1000 (1s)\n"
            "! topic a partitions: 4 -> 3: Kafka cannot remove partitions: "
-           "declare 4, or create another topic and copy the records "
-           "[error]\n"
+           "declare 4, and use fewer with active_partitions = 3 and a "
+           "partitioner [error]\n"
            "Plan: 1 to change, 1 refused.\n");
     assert_int_equal(w.plan->kinds[PLAN_ERROR], 1);
     close_world(&w);
