@@ -149,6 +149,30 @@ def overtaken(record, copy, last):
     return problems
 
 
+def check_processed(sent, values):
+    """The problems of a reader that processed these values in this order. It
+    must get each subject's records in the order of their producer, whatever
+    their partitions are. A reader repeats records after a rebalance or a
+    failover, so only the first time counts."""
+    by_value = {value: record for record in sent for value in record.values}
+    seen, last, problems = set(), {}, []
+    for value in values:
+        if (record := by_value.get(value)) is None:
+            problems.append(Problem(f"unknown value {value!r}", [], []))
+            continue
+        if record.values in seen:
+            continue
+        seen.add(record.values)
+        before = last.get((record.producer, record.subject), record)
+        if record.subject is not None and before.number > record.number:
+            problems.append(Problem("processed out of order", [record, before],
+                                    []))
+        last[record.producer, record.subject] = record
+    return [Problem("skipped", [record], []) for record in sent
+            if record.is_delivered and record.home not in (DROPPED, REJECTED)
+            and record.values not in seen] + problems
+
+
 def lost(sent, copies, unread):
     missing = collections.defaultdict(list)
     for record in sent:
