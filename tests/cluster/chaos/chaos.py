@@ -16,12 +16,14 @@ import pytest
 
 import chaos_jobs
 import chaos_ledger
+import chaos_order
 import chaos_report
 import chaos_schemas
 import chaos_security
 import chaos_sum
 import chaos_topics
 import chaos_views
+import eras
 import folders
 import network
 import reader_check
@@ -33,8 +35,8 @@ from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
 from chaos_queues import DelayedGroup, RawMember
 from chaos_standby import Standby
-from chaos_topics import (ALL_PARTITIONS, BALANCES, GROUP, GROUP_TOPIC, QUEUED,
-                          REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
+from chaos_topics import (ALL_PARTITIONS, BALANCES, CARTS, GROUP, GROUP_TOPIC,
+                          QUEUED, REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
                           VIEW_PARTITIONS, topic_of)
 from cluster import Cluster, until
 
@@ -42,11 +44,13 @@ ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 CALM_S = 15  # longer than a producer waits before it repeats a request
-BUSY_ROUNDS = 5  # in so many, each worker has committed and aborted
+# In so many rounds, each worker has committed and aborted, and a change is done.
+BUSY_ROUNDS = 5
 # Of a broker's memory after its first whole round. Caches fill for some
 # minutes, and the heaps of its threads fragment: that adds about 14 MiB.
 GROWTH_KIB = 32 << 10
-PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
+PRODUCED = [topic for topic in TOPICS.values()
+            if topic not in (*TARGETS, CARTS)]
 
 
 def memory_kib(node):
@@ -74,6 +78,8 @@ class Run:
         self.witness = Witness(cluster)
         self.backups = Backups(cluster, seed)
         self.faults = Faults(cluster, self.chance, self.witness, self.standby)
+        self.changer = chaos_order.Changer(self.faults, self.backups.home)
+        self.packers = None
         self.memory = []  # of broker 1, after each round that it ran through
         self.rounds = 0
         self.recovered_at = math.inf  # since the last fault
@@ -81,6 +87,7 @@ class Run:
 
     def close(self):
         self.backups.kill()
+        self.changer.kill()
         for worker in (*self.witness.fetchers, *self.producers,
                        *self.registrars, *self.members):
             worker.ended.set()
@@ -102,7 +109,7 @@ class Run:
                 f"the broker in {node.folder} has ended with status "
                 f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
-                       *self.registrars, *self.members):
+                       *self.registrars, *self.members, self.changer):
             if worker.error:
                 raise worker.error
         for worker in self.faults.workers:
@@ -141,11 +148,13 @@ class Run:
         self.standby.start()
         self.backups.prepare()
         self.producers += start_producers(self.cluster, self.chance)
+        self.producers += chaos_order.start_shops(self.cluster, self.chance)
+        self.packers = chaos_order.Packers(self.cluster)
         self.pipelines += start_pipelines(self.cluster)
         self.registrars += map(chaos_schemas.Registrar, self.cluster)
         self.group = ReadingGroup(self.cluster)
         self.delayed = DelayedGroup(self.cluster)
-        for group in *self.pipelines, self.group, self.delayed:
+        for group in *self.pipelines, self.group, self.delayed, self.packers:
             self.faults.workers += group.workers
         self.members += (
             RawMember(self.cluster, topic.name, deliveries, self.chance)
@@ -156,6 +165,7 @@ class Run:
         self.wait("the producers start", lambda: all(
             producer.client.ready.is_set() for producer in self.producers))
         self.check()
+        self.wait_consumed(chaos_order.GROUP, CARTS)  # or no change waits for it
 
     def is_in_sync(self, node):
         answer = node.metadata()
@@ -163,11 +173,12 @@ class Run:
                  for t in answer["Topics"] for p in t["Partitions"]}
         # The broker creates these topics when their queues start.
         letters = [p for p in found for t in QUEUED if p[0] == f"{t.name}.dlq"]
+        carts = [p for p in found if p[0] == CARTS.name]  # it grows
         return len(answer["Brokers"]) == len(self.cluster.nodes) and all(
             (p := found.get(partition)) and p["LeaderId"] >= 0 and
             len(p["IsrNodes"]) == len(p["ReplicaNodes"])
             == topic_of(partition).copies
-            for partition in ALL_PARTITIONS + letters)
+            for partition in ALL_PARTITIONS + letters + carts)
 
     def is_verified(self):
         node = self.faults.bad_disk
@@ -248,13 +259,15 @@ class Run:
         for seconds in (15, PATIENCE_S):  # only "stuck" needs the long wait
             self.wait_reports(seconds)
             sent = [copy.copy(record) if record.reported_at is None else record
-                    for record in self.sent()]  # later reports do not count
+                    for record in self.sent()  # later reports do not count
+                    if record.lane[0] != CARTS.name]
             unread = self.wait_read(PRODUCED)
             problems = reader_check.check(
                 sent, self.witness.stored(PRODUCED), unread)
             if {problem.kind for problem in problems} != {"stuck"}:
                 break
         self.fail_for(problems)
+        self.check_order()
         for pipeline in self.pipelines:
             self.check_pipeline(pipeline)
         self.check_ledger()
@@ -288,6 +301,31 @@ class Run:
         self.check_backups()
         assert self.backups.restores > before, (
             self.backups.log.read_text()[-2000:])
+
+    def check_order(self):
+        """The topic with keep_order, and its group."""
+        changer, packers = self.changer, self.packers
+        try:
+            self.wait("the change ends", lambda: changer.is_settled)
+        except TimeoutError:
+            pytest.fail(f"CHANGE: it does not end: {changer.row}", pytrace=False)
+        self.wait_reports(PATIENCE_S)
+        self.wait_read([CARTS])
+        sent = [r for r in self.sent() if r.lane[0] == CARTS.name]
+        stored = [copy for partition in
+                  CARTS.lanes() + chaos_topics.grown_partitions(self.cluster)
+                  for copy in self.read_again(partition, 0).values()]
+        history = changer.history.eras(
+            self.cluster.controller().sql(chaos_order.SWITCHES), stored)
+        self.fail_for(eras.check_stored(sent, stored, history))
+
+        def unread():
+            return {copy.value for copy in stored} - set(packers.values())
+
+        with contextlib.suppress(TimeoutError):  # the checker names the records
+            while before := unread():
+                self.wait("the group reads on", lambda old=before: unread() != old)
+        self.fail_for(eras.check_reader(sent, stored, history, packers.values()))
 
     def check_views(self):
         witness = self.witness
@@ -379,7 +417,9 @@ class Run:
         for producer in self.producers:
             producer.is_paused = False
         self.recovered_at = math.inf
+        self.changer.is_wanted = True
         self.faults.run(seconds, self.watch_and_back_up)
+        self.changer.is_wanted = False
         self.wait_recovered()
         self.recovered_at = time.monotonic()
         self.rounds += 1
@@ -389,7 +429,7 @@ class Run:
                  f"records ({unread} expired unread), "
                  f"{sum(len(p.outcomes) for p in self.pipelines)} "
                  f"transactions, {self.hangs.total()} watchdog exits, "
-                 f"broker 1 has {memory / 1024:.1f} MiB")
+                 f"{self.changer.summary()}; broker 1 has {memory / 1024:.1f} MiB")
         if self.cluster[1].process is not watched:
             self.memory.clear()
             return
@@ -421,7 +461,8 @@ class Run:
         self.send_last_records()
         node, processor = self.cluster[1], f'processor = "{chaos_ledger.NAME}"'
         path = node.folder / "paused.lua"
-        path.write_text((node.folder / "config.lua").read_text().replace(
+        text = (node.folder / "config.lua").read_text()
+        path.write_text(chaos_topics.without_carts(text).replace(
             processor, f"{processor}, paused = true"))
         node.cli("apply", "--yes", "--config", path)
         self.send_last_records()
@@ -470,6 +511,11 @@ class Run:
             if not topic.is_trimmed:
                 self.wait(f"the copies of {partition} are equal",
                           lambda p=partition: self.are_copies_equal(p))
+        for partition in chaos_topics.grown_partitions(self.cluster):
+            self.wait(f"the copies of {partition} are equal",
+                      lambda p=partition: self.are_copies_equal(p))
+        assert self.rounds < BUSY_ROUNDS or self.changer.history.count("done"), (
+            self.changer.summary())
         for worker in (w for p in self.pipelines for w in p.workers):
             idle = chaos_sum.check_worker(worker.name, worker.pipeline.outcomes)
             assert self.rounds < BUSY_ROUNDS or not idle, idle
@@ -492,6 +538,8 @@ class Run:
         self.say(f"{self.backups.restores} of {self.backups.runs} backups "
                  "finished, and were restored")
         self.say(self.group.summary())
+        self.say(f"{self.changer.summary()}; the group {chaos_order.GROUP} "
+                 f"processed {len(self.packers.values())} records")
         for topic, deliveries in self.deliveries.items():
             confirmed = sum(one.is_confirmed for one in deliveries)
             self.say(f"the queue {topic.name} confirmed {confirmed} of "

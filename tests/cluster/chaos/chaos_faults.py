@@ -19,7 +19,7 @@ import folders
 import injuries
 import slow
 from chaos_topics import (ALL_PARTITIONS, LINEUPS, SOURCE, by_topic, config,
-                          topic_of)
+                          topic_of, without_carts)
 from node import Closed
 from retention import DAY, set_clock
 
@@ -443,7 +443,7 @@ class Faults:
         def apply(node):
             path = node.folder / name
             path.write_text((node.folder / "config.lua").read_text().replace(
-                config(), config(LINEUPS[lineup])))
+                config(), without_carts(config(LINEUPS[lineup]))))
             done = node.cli("apply", "--yes", "--config", path, status=None)
             path.unlink()
             return done.returncode and done.stderr.strip()[-200:]

@@ -111,7 +111,8 @@ class Standby:
     def differences(self):
         problems = self.compare_schemas()
         problems += self.compare("offset", lambda c: c[1].sql(OFFSETS))
-        for partition in ALL_PARTITIONS + LETTERS + VIEW_PARTITIONS:
+        for partition in (ALL_PARTITIONS + LETTERS + VIEW_PARTITIONS +
+                          chaos_topics.grown_partitions(self.source)):
             problems += self.compare(
                 "record", lambda c, p=partition: contents(c, p))
         return problems

@@ -9,6 +9,7 @@ import chaos_jobs
 import chaos_ledger
 import chaos_security
 import chaos_views
+import eras
 from carts import java_partition
 from clients import ROOT
 from reader_check import DROPPED, REJECTED
@@ -30,6 +31,7 @@ PLUGINS = {
     end }""",
     chaos_ledger.NAME: chaos_ledger.PLUGIN,
     chaos_jobs.DELAYED: chaos_jobs.PLUGIN,
+    eras.PLUGIN_NAME: eras.PLUGIN,
     "sevens": chaos_views.PLUGIN,
     **{f"stamp-{stamp}": f"""return {{ api = 1, on_produce = function(record)
       return record.value .. " {stamp}"
@@ -111,8 +113,12 @@ TARGETS = BOOKED, LATEST, ROUTED, BALANCES, REMINDERS, STATE = (
     Topic("balances"), Topic("reminders", moves=True),
     Topic(f"{chaos_ledger.NAME}.state", width=1, is_compacted=True))
 QUEUED = Topic(chaos_jobs.ORDERED, keys=6), Topic(chaos_jobs.UNORDERED)
+# chaos_order.py changes this topic. Each config.lua keeps its first rule.
+FIRST_RULE = eras.Rule(2)
+CARTS = Topic("carts", width=FIRST_RULE.partitions, keys=12)
+CARTS_DECLARATION = FIRST_RULE.declaration(CARTS.name)
 TOPICS = {topic.name: topic for topic in (
-    SOURCE, *TARGETS, *QUEUED,
+    SOURCE, *TARGETS, *QUEUED, CARTS,
     Topic("plain"),
     Topic("moved", moves=True),
     Topic("narrow", moves=True, is_narrow=True),
@@ -150,9 +156,21 @@ def config(lineup=LINEUPS[0]):
             f'groups = {{ {GROUP} = {{ assignor = "{ASSIGNOR}" }} }}\n'
             'topics = {}\n' +
             "".join(topic.declaration(lineup) for topic in TOPICS.values()
-                    if topic != STATE) + chaos_ledger.CONFIG +
+                    if topic not in (STATE, CARTS)) + chaos_ledger.CONFIG +
             chaos_views.config(KEYS) + chaos_jobs.CONFIG +
-            chaos_security.CONFIG)
+            chaos_security.CONFIG + CARTS_DECLARATION)
+
+
+def without_carts(text):
+    """A config for an apply that must not change that topic."""
+    return text.replace(CARTS_DECLARATION, "")
+
+
+def grown_partitions(cluster):
+    """The partitions that changes have added."""
+    found, = cluster.controller().metadata(CARTS.name)["Topics"]
+    return [(CARTS.name, index)
+            for index in range(CARTS.width, len(found["Partitions"]))]
 
 
 def write_plugins(folder):

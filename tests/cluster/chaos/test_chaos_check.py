@@ -6,11 +6,14 @@ import pytest
 
 import chaos_jobs
 import chaos_ledger
+import chaos_order
 import chaos_sum
 import chaos_views
+import eras
 from chaos_topics import BOOKED, ROUTED
+from eras import Era, Rule
 from reader_check import (DROPPED, REJECTED, Ledger, Sent, Stored, check,
-                          check_kept, summary)
+                          check_kept, check_processed, summary)
 from share import ACCEPT, REJECT, RELEASE
 
 LANE, OTHER, DLQ = ("t", 0), ("t", 1), ("t.dlq", 0)
@@ -113,6 +116,94 @@ def test_a_second_read_may_lack_only_deleted_records():
     assert [p.copies for p in check_kept(seen, 0, {1: second})] == [[first]]
     assert [p.copies for p in check_kept(seen, 1, {1: first})] == [
         [second, first]]
+
+
+# Customer 3 moves from partition 1 to 0 and back, and customer 0 stays.
+CARTS = [sent(number, LANE, key=customer, subject=customer)
+         for number, customer in enumerate((3, 3, 3, 3, 0))]
+PLACES = [(1, 0), (1, 1), (0, 0), (1, 2), (0, 1)]  # partition and offset
+ERAS = [Era(Rule(2)), Era(Rule(3), [0, 2]), Era(Rule(3, active=2), [1, 2, 0])]
+
+
+def carts(places=PLACES):
+    return [Stored(("t", index), offset, r.key_bytes, r.values[0])
+            for r, (index, offset) in zip(CARTS, places, strict=False)]
+
+
+def values(numbers):
+    return [b"p %d" % number for number in numbers]
+
+
+def named(problems):
+    return [(p.kind, *(r.number for r in p.records)) for p in problems]
+
+
+@pytest.mark.parametrize("numbers, problems", (
+    ((4, 0, 1, 2, 3), []),
+    ((0, 1, 2, 0, 1, 2, 3, 4), []),  # it repeats records after a failover
+    ((0, 2, 1, 3, 4), [("processed out of order", 1, 2)]),
+    ((0, 2, 1, 2, 3, 4), [("processed out of order", 1, 2)]),
+    ((0, 1, 3, 4), [("skipped", 2)]),
+    ((0, 1, 2, 3, 4, 9), [("unknown value b'p 9'",)])))
+def test_a_reader_processes_each_subject_in_order(numbers, problems):
+    assert named(check_processed(CARTS, values(numbers))) == problems
+
+
+def test_a_reader_owes_no_order_between_producers_and_no_failed_record():
+    other = sent(7, LANE, producer="q", subject=3)
+    failed = sent(8, LANE, error="timed out")
+    assert check_processed([CARTS[0], other, failed], [b"q 7", b"p 0"]) == []
+
+
+@pytest.mark.parametrize("places, problems", (
+    (PLACES, []),
+    (PLACES[:4], [("lost", 4)]),
+    ([*PLACES[:2], (1, 2), (1, 3), (0, 1)], []),  # sent after both switches
+    ([*PLACES[:3], (0, 2), (0, 1)], [("misplaced", 3)]),  # by the older rule
+    ([(1, 0), (0, 0), (1, 1), *PLACES[3:]], [("stored out of order", 1, 2)])))
+def test_a_record_lies_where_the_rule_of_its_era_puts_it(places, problems):
+    assert named(eras.check_stored(CARTS, carts(places), ERAS)) == problems
+
+
+def test_a_record_in_two_eras_is_stored_twice():
+    again = carts()[0]._replace(offset=3)
+    assert ("stored twice", 0) in named(
+        eras.check_stored(CARTS, [*carts(), again], ERAS))
+
+
+@pytest.mark.parametrize("numbers, expired, kinds", (
+    ((0, 2, 1, 3, 4), (), ["processed out of order"]),
+    ((0, 2, 1, 3, 4), (1,), []),
+    ((0, 2, 1, 3, 4), (2,), ["processed out of order"]),
+    ((0, 3, 1, 2, 4), (2,), ["processed out of order"]),
+    ((1, 0, 2, 3, 4), (1, 2), ["processed out of order"]),
+    ((0, 1, 3, 4), (1, 2), ["skipped"])))
+def test_an_expired_barrier_excuses_only_swaps_across_it(numbers, expired,
+                                                         kinds):
+    history = [era._replace(is_guarded=number not in expired)
+               for number, era in enumerate(ERAS)]
+    assert [problem.kind for problem in eras.check_reader(
+        CARTS, carts(), history, values(numbers))] == kinds
+
+
+def state(phase, switch, active=None):
+    """A row for a change that begins just before its switch."""
+    return {"phase": phase, "change": switch - 1, "log_index": switch + 1,
+            "switch": switch, "partitions": 3, "options": '{"large":-1}',
+            "active_partitions": active}
+
+
+def test_only_a_change_that_was_seen_done_guards_its_era():
+    history, switches = chaos_order.History(), [(10, "[0,2]"), (20, "[1,2,0]")]
+    assert history.note(state("drain", 10)) is None
+    assert history.note(state("done", 10)) == Rule(3)
+    unseen = history.eras(switches, carts())[2]
+    assert (unseen.rule.home(3), unseen.is_guarded) == (1, False)
+    history.note(state("expired", 20, active=2))
+    assert history.eras(switches, carts()) == [
+        *ERAS[:2], ERAS[2]._replace(is_guarded=False)]
+    with pytest.raises(AssertionError, match="without a barrier"):
+        history.note(state("expired", 20))
 
 
 INPUTS = [sent(key, ("payments", 0), ("payments", 0)) for key in (1, 4, 5, 11)]
