@@ -18,6 +18,7 @@ import group_join
 import growth
 import machine
 import joins
+import keep_order
 import lag_history
 import mirror
 import nearest
@@ -70,6 +71,8 @@ CASES = {
     "narrow": splitting.run_narrow,
     "murmur2_named": splitting.run_named,
     "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
+    "keep_order_change": keep_order.run_changes,
+    "keep_order_cost": keep_order.run_cost,
     "validators": validators.run,
     "views": views.run,
     "view_source": views.run_source,
