@@ -48,7 +48,7 @@ static void check_processing(int reader, int number)
     record->is_processed[reader] = true;
 }
 
-static bool is_named(const struct barrier *barrier, int reader)
+static bool is_named(const struct order_barrier *barrier, int reader)
 {
     for (int32_t i = 0; i < barrier->awaited.count; i++) {
         if (str_eq(barrier->awaited.items[i], str_of(reader_names[reader]))) {
@@ -59,7 +59,7 @@ static bool is_named(const struct barrier *barrier, int reader)
 }
 
 /* The barrier has just entered its phase. */
-static void check_reader(const struct barrier *barrier, int r)
+static void check_reader(const struct order_barrier *barrier, int r)
 {
     struct barrier_ends first_ends = {w.begun_ends, PARTITIONS_MAX};
     int64_t lags_ms = w.readers[r].lags_ms;
@@ -88,7 +88,7 @@ static void note_beginning(void)
     }
 }
 
-static void check_pause(const struct barrier *barrier)
+static void check_pause(const struct order_barrier *barrier)
 {
     if (barrier->tries > REPARTITION_TRIES) {
         wrong("the change pauses %d times", barrier->tries);
@@ -100,7 +100,7 @@ static void check_pause(const struct barrier *barrier)
     w.paused_term = w.term;
 }
 
-static void check_ends(const struct barrier *barrier)
+static void check_ends(const struct order_barrier *barrier)
 {
     for (int p = 0; p < PARTITIONS_MAX; p++) {
         if (barrier_end(barrier->ends, p) != partitions[p].end) {
@@ -111,7 +111,7 @@ static void check_ends(const struct barrier *barrier)
 
 static void check_entry(const struct entry *before, const struct entry *now)
 {
-    const struct barrier *barrier = now->topic->barrier;
+    const struct order_barrier *barrier = now->topic->barrier;
 
     if (barrier == NULL || barrier->index != (int64_t)w.state.index) {
         return;
@@ -153,7 +153,7 @@ static void check_times(void)
     enum {
         TRY_MS = REPARTITION_REST_MS + REPARTITION_PAUSE_MS + 2 * REACTION_MS
     };
-    const struct barrier *barrier = head()->topic->barrier;
+    const struct order_barrier *barrier = head()->topic->barrier;
     int64_t term_age_ms = w.steps - w.term_ms;
 
     if (barrier_is_over(barrier)) {

@@ -138,7 +138,7 @@ static void step_producer(struct producer *producer)
     }
 }
 
-static int64_t find_limit(const struct barrier *barrier, int partition)
+static int64_t find_limit(const struct order_barrier *barrier, int partition)
 {
     if (barrier_is_over(barrier) ||
         (barrier_pauses(barrier) ? world_has_bug("read-in-pause")

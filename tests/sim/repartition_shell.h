@@ -33,7 +33,7 @@ static int64_t send_message(void)
                : delay(10, FAULT_SURVEY, 20, 400);
 }
 
-static void begin_survey(const struct barrier *barrier)
+static void begin_survey(const struct order_barrier *barrier)
 {
     struct survey *survey = &w.controller.survey;
 
@@ -100,7 +100,7 @@ static void add_answer(struct survey *survey, struct answer *answer)
 static void step_answer(struct survey *survey, int broker)
 {
     struct answer *answer = &survey->answers[broker];
-    const struct barrier *barrier = view(broker)->barrier;
+    const struct order_barrier *barrier = view(broker)->barrier;
     bool is_reading = false;
 
     if (take_due(&answer->asked_ms)) {
@@ -208,7 +208,7 @@ static bool step_survey(struct survey *survey)
     return true;
 }
 
-static void propose_phase(const struct barrier *barrier,
+static void propose_phase(const struct order_barrier *barrier,
                           const struct repartition_decision *decision,
                           bool has_survey)
 {
@@ -274,7 +274,7 @@ static void decide(const struct repartition_survey *survey)
 static void step_controller(void)
 {
     struct controller *c = &w.controller;
-    const struct barrier *barrier = head()->topic->barrier;
+    const struct order_barrier *barrier = head()->topic->barrier;
 
     if (c->survey.ends_ms != 0) {
         if (step_survey(&c->survey)) {
@@ -348,7 +348,7 @@ static void start_apply(struct apply *apply)
 
 static void end_apply(struct apply *apply, enum repartition_move move)
 {
-    const struct barrier *barrier = view(apply->broker)->barrier;
+    const struct order_barrier *barrier = view(apply->broker)->barrier;
 
     apply->has_succeeded = move == REPARTITION_SUCCEEDED;
     say("the apply on broker %d %s", apply->broker,

@@ -182,7 +182,7 @@ static bool is_applied(int64_t index)
 /* How far the first apply has come. */
 static enum moment find_moment(void)
 {
-    const struct barrier *barrier = head()->topic->barrier;
+    const struct order_barrier *barrier = head()->topic->barrier;
     const struct controller *c = &w.controller;
     bool is_leaving = c->proposal != NULL && c->proposal->index == 0 &&
                       c->survey.sum.awaited.count == 0;
@@ -214,7 +214,7 @@ static void strike(const struct blow *blow)
 
 static void step(void)
 {
-    const struct barrier *barrier;
+    const struct order_barrier *barrier;
 
     w.steps += TICK_MS;
     if (has_controller()) {

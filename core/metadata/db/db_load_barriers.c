@@ -36,7 +36,7 @@ static struct barrier_ends db_read_ends(struct arena *arena, struct str text)
 
 /* False: they could not be read. */
 static bool db_read_readers(struct db_loader *loader, struct str topic,
-                            struct barrier *out)
+                            struct order_barrier *out)
 {
     sqlite3_stmt *row = loader->children;
     struct str *lists[2] = {NULL, NULL};
@@ -62,7 +62,7 @@ enum err db_load_barrier(struct db_loader *loader, sqlite3_stmt *row)
     struct topics *topics = &loader->state->topics;
     struct str name = db_text(row, COLUMN_TOPIC);
     const struct topic *topic = topics_find(topics, name);
-    struct barrier barrier = {
+    struct order_barrier barrier = {
         .since_ms = sqlite3_column_int64(row, COLUMN_SINCE),
         .problem = db_text(row, COLUMN_PROBLEM),
         .ends = db_read_ends(&loader->arena, db_text(row, COLUMN_ENDS)),

@@ -40,9 +40,9 @@ static struct barrier_groups barrier_copy_groups(struct barrier_groups groups,
     return (struct barrier_groups){items, groups.count};
 }
 
-struct barrier *barrier_new(const struct barrier *from)
+struct order_barrier *barrier_new(const struct order_barrier *from)
 {
-    struct barrier *barrier = MEM_NEW(struct barrier);
+    struct order_barrier *barrier = MEM_NEW(struct order_barrier);
     struct arena *arena = &barrier->arena;
 
     atomic_init(&barrier->refs, 1);
@@ -61,7 +61,7 @@ struct barrier *barrier_new(const struct barrier *from)
     return barrier;
 }
 
-struct barrier *barrier_ref(struct barrier *barrier)
+struct order_barrier *barrier_ref(struct order_barrier *barrier)
 {
     if (barrier != NULL) {
         atomic_fetch_add_explicit(&barrier->refs, 1, memory_order_relaxed);
@@ -69,7 +69,7 @@ struct barrier *barrier_ref(struct barrier *barrier)
     return barrier;
 }
 
-void barrier_unref(struct barrier *barrier)
+void barrier_unref(struct order_barrier *barrier)
 {
     if (barrier != NULL && atomic_fetch_sub_explicit(
                                &barrier->refs, 1, memory_order_acq_rel) == 1) {
@@ -78,8 +78,8 @@ void barrier_unref(struct barrier *barrier)
     }
 }
 
-bool barrier_may_enter(const struct barrier *barrier, enum barrier_phase phase,
-                       int64_t epochs)
+bool barrier_may_enter(const struct order_barrier *barrier,
+                       enum barrier_phase phase, int64_t epochs)
 {
     enum barrier_phase now = barrier->phase;
 
@@ -103,26 +103,26 @@ bool barrier_may_enter(const struct barrier *barrier, enum barrier_phase phase,
     return false;
 }
 
-struct barrier barrier_enter(const struct barrier *barrier,
-                             enum barrier_phase phase, int64_t epochs,
-                             int64_t index)
+struct order_barrier barrier_enter(const struct order_barrier *barrier,
+                                   enum barrier_phase phase, int64_t epochs,
+                                   int64_t index)
 {
     bool pauses = phase == BARRIER_PAUSE && barrier->phase != BARRIER_PAUSE;
 
-    return (struct barrier){.phase = phase,
-                            .change = barrier->change,
-                            .index = phase == barrier->phase ? barrier->index
-                                                             : index,
-                            .since_ms = barrier->since_ms,
-                            .wait_ms = barrier->wait_ms,
-                            .tries = barrier->tries + pauses,
-                            .epochs = pauses ? epochs : barrier->epochs,
-                            .first_ends = barrier->first_ends,
-                            .ends = barrier->ends,
-                            .ignored = barrier->ignored};
+    return (struct order_barrier){
+        .phase = phase,
+        .change = barrier->change,
+        .index = phase == barrier->phase ? barrier->index : index,
+        .since_ms = barrier->since_ms,
+        .wait_ms = barrier->wait_ms,
+        .tries = barrier->tries + pauses,
+        .epochs = pauses ? epochs : barrier->epochs,
+        .first_ends = barrier->first_ends,
+        .ends = barrier->ends,
+        .ignored = barrier->ignored};
 }
 
-bool barrier_ignores(const struct barrier *barrier, struct str group_id)
+bool barrier_ignores(const struct order_barrier *barrier, struct str group_id)
 {
     for (int32_t i = 0; i < barrier->ignored.count; i++) {
         if (attachment_matches(barrier->ignored.items[i], group_id)) {
@@ -187,7 +187,8 @@ struct str barrier_groups_text(struct barrier_groups groups,
                               (int)(groups.count - shown));
 }
 
-struct str barrier_describe(const struct barrier *barrier, struct arena *arena)
+struct str barrier_describe(const struct order_barrier *barrier,
+                            struct arena *arena)
 {
     static const struct {
         const char *text;
@@ -226,7 +227,7 @@ static void barrier_mix_groups(uint64_t *h, struct barrier_groups groups)
     }
 }
 
-uint64_t barrier_fingerprint(const struct barrier *barrier)
+uint64_t barrier_fingerprint(const struct order_barrier *barrier)
 {
     uint64_t h = 0;
 

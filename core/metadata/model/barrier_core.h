@@ -8,8 +8,8 @@
  * Only the command that changes the partitioning leads from SWITCH to DRAIN.
  * change_barrier makes all other moves; server/repartition proposes them.
  *
- * A struct barrier is a part of its topic, and as immutable. The last one stays
- * when it is over. Pure; any thread. */
+ * A struct order_barrier is a part of its topic, and as immutable. The last one
+ * stays when it is over. Pure; any thread. */
 #ifndef META_BARRIER_CORE_H
 #define META_BARRIER_CORE_H
 
@@ -47,7 +47,7 @@ struct barrier_groups {
     int32_t count;
 };
 
-struct barrier {
+struct order_barrier {
     _Atomic uint32_t refs; /* private, like the arena */
     struct arena arena;
     enum barrier_phase phase;
@@ -65,18 +65,18 @@ struct barrier {
 };
 
 /* Copies all but the private fields. Gives a reference. */
-struct barrier *barrier_new(const struct barrier *from);
+struct order_barrier *barrier_new(const struct order_barrier *from);
 /* barrier: NULL is accepted by all functions down to barrier_limit(). */
-struct barrier *barrier_ref(struct barrier *barrier);
-void barrier_unref(struct barrier *barrier);
+struct order_barrier *barrier_ref(struct order_barrier *barrier);
+void barrier_unref(struct order_barrier *barrier);
 
-static inline bool barrier_is_over(const struct barrier *barrier)
+static inline bool barrier_is_over(const struct order_barrier *barrier)
 {
     return barrier == NULL || barrier->phase > BARRIER_DRAIN;
 }
 
 /* Whether lanes must let their batches wait. */
-static inline bool barrier_pauses(const struct barrier *barrier)
+static inline bool barrier_pauses(const struct order_barrier *barrier)
 {
     return barrier != NULL && (barrier->phase == BARRIER_PAUSE ||
                                barrier->phase == BARRIER_SWITCH);
@@ -89,7 +89,7 @@ static inline int64_t barrier_end(struct barrier_ends ends, int32_t partition)
 
 /* Consumers get only the records below this offset. During the pause they get
  * nothing, because another broker may have applied the switch already. */
-static inline int64_t barrier_limit(const struct barrier *barrier,
+static inline int64_t barrier_limit(const struct order_barrier *barrier,
                                     int32_t partition)
 {
     if (barrier_is_over(barrier) || barrier->phase == BARRIER_REHEARSE) {
@@ -101,15 +101,15 @@ static inline int64_t barrier_limit(const struct barrier *barrier,
 /* Whether the barrier may enter the phase, or stay in it with other notes. A
  * new leader may have stored records since the pause was confirmed.
  * epochs: topic_sum_epochs() now. */
-bool barrier_may_enter(const struct barrier *barrier, enum barrier_phase phase,
-                       int64_t epochs);
+bool barrier_may_enter(const struct order_barrier *barrier,
+                       enum barrier_phase phase, int64_t epochs);
 /* The barrier after such a move, by the command with this index. It borrows
  * from the old one. */
-struct barrier barrier_enter(const struct barrier *barrier,
-                             enum barrier_phase phase, int64_t epochs,
-                             int64_t index);
+struct order_barrier barrier_enter(const struct order_barrier *barrier,
+                                   enum barrier_phase phase, int64_t epochs,
+                                   int64_t index);
 /* Whether --ignore-group has named it. */
-bool barrier_ignores(const struct barrier *barrier, struct str group_id);
+bool barrier_ignores(const struct order_barrier *barrier, struct str group_id);
 
 /* "rehearse" */
 const char *barrier_phase_name(enum barrier_phase phase);
@@ -120,7 +120,8 @@ struct str barrier_ends_text(struct barrier_ends ends, struct arena *arena);
 struct str barrier_groups_text(struct barrier_groups groups,
                                struct arena *arena);
 /* The phase and whom it waits for, or how it has ended; likewise. */
-struct str barrier_describe(const struct barrier *barrier, struct arena *arena);
-uint64_t barrier_fingerprint(const struct barrier *barrier);
+struct str barrier_describe(const struct order_barrier *barrier,
+                            struct arena *arena);
+uint64_t barrier_fingerprint(const struct order_barrier *barrier);
 
 #endif

@@ -132,9 +132,9 @@ struct topic {
     const struct attachment *partitioner;
     const struct attachment *shadow; /* beside the partitioner; likewise */
     struct lineup *serializers;      /* NULL: it never had any */
-    struct barrier *barrier; /* of its last change in order; NULL: none */
-    struct uuid lanes_id;    /* of __lanes.NAME; zero until a plugin needs it */
-    bool is_lanes;           /* of another topic: no client may know of it */
+    struct order_barrier *barrier; /* of its last change in order; NULL: none */
+    struct uuid lanes_id; /* of __lanes.NAME; zero until a plugin needs it */
+    bool is_lanes;        /* of another topic: no client may know of it */
     int16_t replication_factor; /* as asked for, or a TOPIC_FACTOR_ value */
     struct uuid id;
     /* Counts the topics of this name that NAME.dlq has seen; 0: NAME.dlq did
@@ -235,7 +235,7 @@ struct topic_parts {
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */
     struct lineup *serializers;           /* NULL: none */
-    struct barrier *barrier;              /* NULL: none */
+    struct order_barrier *barrier;        /* NULL: none */
     struct uuid lanes_id;
     const struct topic_settings *defaults;
     int16_t replication_factor;

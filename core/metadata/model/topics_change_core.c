@@ -289,7 +289,7 @@ struct topic *topics_attach(struct topics *topics, const struct topic *topic,
 
 struct topic *topics_set_barrier(struct topics *topics,
                                  const struct topic *topic,
-                                 const struct barrier *barrier,
+                                 const struct order_barrier *barrier,
                                  struct topic **after)
 {
     struct topic_parts parts = topic_parts_of(topic, &topics->defaults);

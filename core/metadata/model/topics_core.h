@@ -122,7 +122,7 @@ struct topic *topics_attach(struct topics *topics, const struct topic *topic,
 /* The same for a copy of this barrier. */
 struct topic *topics_set_barrier(struct topics *topics,
                                  const struct topic *topic,
-                                 const struct barrier *barrier,
+                                 const struct order_barrier *barrier,
                                  struct topic **after);
 /* The partitioner and the shadow that wait for the next topic of this name, as
  * a topic without partitions or id. Borrowed, as topics_find(). NULL: there are

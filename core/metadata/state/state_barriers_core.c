@@ -20,7 +20,7 @@ static void barriers_add_readers(struct rows *rows, const struct topic *topic,
 static void barriers_add_rows(struct state_step *step,
                               const struct topic *topic)
 {
-    const struct barrier *barrier = topic->barrier;
+    const struct order_barrier *barrier = topic->barrier;
     struct rows *rows = step->rows;
 
     rows_add(rows, ROW_BARRIER_PUT);
@@ -45,7 +45,7 @@ static void barriers_add_rows(struct state_step *step,
 /* Sets result->topic_after. Gives a reference of the replaced topic. */
 static struct topic *barriers_store(struct state_step *step,
                                     const struct topic *topic,
-                                    const struct barrier *barrier)
+                                    const struct order_barrier *barrier)
 {
     struct topic *after;
     struct topic *before =
@@ -75,14 +75,14 @@ static enum err barriers_begin(struct state_step *step,
     }
     result->topic_before = barriers_store(
         step, topic,
-        &(struct barrier){.change = (int64_t)result->index,
-                          .index = (int64_t)result->index,
-                          .since_ms = c->at_ms,
-                          .wait_ms = c->wait_ms,
-                          .ends = topic->barrier == NULL
-                                      ? (struct barrier_ends){0}
-                                      : topic->barrier->ends,
-                          .ignored = {c->ignored, c->ignored_count}});
+        &(struct order_barrier){.change = (int64_t)result->index,
+                                .index = (int64_t)result->index,
+                                .since_ms = c->at_ms,
+                                .wait_ms = c->wait_ms,
+                                .ends = topic->barrier == NULL
+                                            ? (struct barrier_ends){0}
+                                            : topic->barrier->ends,
+                                .ignored = {c->ignored, c->ignored_count}});
     return ERR_NONE;
 }
 
@@ -93,8 +93,8 @@ enum err state_change_barrier(struct state_step *step,
     const struct topic *topic =
         topics_find_id(&step->state->topics, c->topic_id);
     enum barrier_phase phase = (enum barrier_phase)c->phase;
-    const struct barrier *now;
-    struct barrier next;
+    const struct order_barrier *now;
+    struct order_barrier next;
 
     if (topic == NULL || !topic_has_lanes(topic)) {
         return why_set(&result->why, ERR_UNKNOWN_TOPIC_ID,
@@ -142,8 +142,8 @@ void state_raise_barrier(struct state_step *step)
 {
     const struct topic *topic =
         topics_find_id(&step->state->topics, step->result->topic_after->id);
-    struct barrier next = barrier_enter(topic->barrier, BARRIER_DRAIN, 0,
-                                        (int64_t)step->result->index);
+    struct order_barrier next = barrier_enter(topic->barrier, BARRIER_DRAIN, 0,
+                                              (int64_t)step->result->index);
 
     topics_note(&step->state->topics, step->rows,
                 &(struct topics_history){.index = step->result->index,

@@ -26,7 +26,7 @@ static struct group_listed *listing_add(struct group_listing *o,
         topics_resolve(&listing_state(o)->topics, topic)->id, partition);
     const struct offset *committed = offsets_find(
         &listing_state(o)->offsets, o->group_id, topic->id, partition);
-    const struct barrier *barrier =
+    const struct order_barrier *barrier =
         topics_resolve(&listing_state(o)->topics, topic)->barrier;
     struct group_listed *item = &o->items[o->count];
 

@@ -70,7 +70,7 @@ static bool steps_tell_barrier(struct repartition_user *user,
                                const struct topic *topic)
 {
     struct admin_call *call = container_of(user, struct steps, user)->call;
-    const struct barrier *barrier = topic->barrier;
+    const struct order_barrier *barrier = topic->barrier;
 
     (void)ADMIN_ROW(call, JSON_TEXT("changing", topic->name),
                     JSON_WORD("phase", barrier_phase_name(barrier->phase)),

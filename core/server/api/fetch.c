@@ -343,7 +343,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     const struct fetch_session_partition *wish = item->wish;
     struct lookup_topic named = fetch_topic(item);
     struct lookup_partition found = {0};
-    const struct barrier *barrier;
+    const struct order_barrier *barrier;
     struct log *log;
 
     item->high_watermark = -1;

@@ -111,7 +111,7 @@ static void list_offsets_add_search(struct list_offsets_item *item,
 /* Answers what can be answered at once, or leaves a search in item->log. */
 static enum err list_offsets_answer(struct list_offsets_item *item,
                                     struct replica *replica,
-                                    const struct barrier *barrier,
+                                    const struct order_barrier *barrier,
                                     int32_t partition)
 {
     struct log *log = replica_log(replica);

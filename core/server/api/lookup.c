@@ -49,8 +49,8 @@ bool lookup_is_committed_only(const struct api_request *r,
     return topic->settings.committed_only && !lookup_is_by_mirror(r);
 }
 
-const struct barrier *lookup_barrier(const struct api_request *r,
-                                     const struct topic *topic)
+const struct order_barrier *lookup_barrier(const struct api_request *r,
+                                           const struct topic *topic)
 {
     return barrier_is_over(topic->barrier) || lookup_is_by_mirror(r) ||
                    str_eq(r->client_id, STR_LIT(OWN_CLIENT_SQL))

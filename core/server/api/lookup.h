@@ -37,8 +37,8 @@ bool lookup_is_committed_only(const struct api_request *r,
 
 /* The barrier at which this client must stop; NULL: none. Mirrors and SQL read
  * on, because they process nothing in order. */
-const struct barrier *lookup_barrier(const struct api_request *r,
-                                     const struct topic *topic);
+const struct order_barrier *lookup_barrier(const struct api_request *r,
+                                           const struct topic *topic);
 
 /* Topic and partition as one run of bytes, for a map. A name that is too long
  * for a topic equals only itself, not a repetition in the request. */

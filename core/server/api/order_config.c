@@ -10,11 +10,11 @@
 enum { ORDER_CONFIG_READERS_MAX = 10, ORDER_CONFIG_NAME_BYTES_MAX = 256 };
 
 static void order_config_add_change(struct api_request *r,
-                                    const struct barrier *barrier,
+                                    const struct order_barrier *barrier,
                                     struct json *object)
 {
-    struct barrier shown = {.phase = barrier->phase,
-                            .problem = barrier->problem};
+    struct order_barrier shown = {.phase = barrier->phase,
+                                  .problem = barrier->problem};
     struct str *names = NULL;
 
     for (int32_t i = 0;

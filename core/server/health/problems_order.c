@@ -14,7 +14,7 @@ void problems_find_lost_order(struct problems *problems)
     struct topic *topic;
 
     for (size_t at = 0; topics_next(topics, &at, &topic);) {
-        const struct barrier *barrier = topic->barrier;
+        const struct order_barrier *barrier = topic->barrier;
 
         if (barrier != NULL && barrier->phase == BARRIER_EXPIRED &&
             wall_ms - barrier->since_ms < ORDER_SHOWN_MS) {

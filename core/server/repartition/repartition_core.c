@@ -19,7 +19,7 @@ repartition_enter(enum barrier_phase phase, enum repartition_cause cause)
         .proposes = true, .phase = phase, .cause = cause};
 }
 
-static bool repartition_has_news(const struct barrier *barrier,
+static bool repartition_has_news(const struct order_barrier *barrier,
                                  const struct repartition_survey *survey)
 {
     bool has_news = barrier->awaited.count != survey->awaited.count ||
@@ -141,7 +141,7 @@ repartition_drain(struct repartition *memory,
 static void repartition_remember(struct repartition *memory,
                                  const struct repartition_facts *facts)
 {
-    const struct barrier *barrier = facts->barrier;
+    const struct order_barrier *barrier = facts->barrier;
 
     if (memory->change != barrier->change) {
         *memory = (struct repartition){.change = barrier->change,
@@ -163,7 +163,7 @@ struct repartition_decision
 repartition_decide(struct repartition *memory,
                    const struct repartition_facts *facts)
 {
-    const struct barrier *barrier = facts->barrier;
+    const struct order_barrier *barrier = facts->barrier;
     enum repartition_cause cause;
 
     repartition_remember(memory, facts);
@@ -194,7 +194,7 @@ repartition_decide(struct repartition *memory,
 }
 
 enum repartition_move repartition_follow(struct repartition_applier *applier,
-                                         const struct barrier *barrier)
+                                         const struct order_barrier *barrier)
 {
     if (barrier == NULL || barrier->change != applier->change) {
         return applier->has_failed ? REPARTITION_FAILED : REPARTITION_OVERTAKEN;

@@ -61,9 +61,9 @@ struct repartition {
 };
 
 struct repartition_facts {
-    const struct barrier *barrier; /* not over */
-    int64_t epochs;                /* topic_sum_epochs() */
-    int64_t now_ms;                /* monotonic */
+    const struct order_barrier *barrier; /* not over */
+    int64_t epochs;                      /* topic_sum_epochs() */
+    int64_t now_ms;                      /* monotonic */
     /* The survey that has just ended; NULL if none has. */
     const struct repartition_survey *survey;
 };
@@ -119,6 +119,6 @@ static inline bool repartition_is_applying(const struct repartition_applier *a)
 /* The next move, while no command of the applier is under way. barrier: the
  * topic's; NULL if the topic is gone. */
 enum repartition_move repartition_follow(struct repartition_applier *applier,
-                                         const struct barrier *barrier);
+                                         const struct order_barrier *barrier);
 
 #endif

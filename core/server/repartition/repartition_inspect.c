@@ -119,7 +119,7 @@ static bool inspect_is_behind(const struct repartition_inspection *look,
                               const struct topic_reader *reader,
                               bool is_stopped)
 {
-    const struct barrier *barrier = look->topic->barrier;
+    const struct order_barrier *barrier = look->topic->barrier;
     bool drains = barrier->phase == BARRIER_DRAIN;
     struct barrier_ends first =
         drains ? barrier->first_ends

@@ -82,7 +82,7 @@ static struct str lead_explain(const struct lead *lead,
     return lead->obstacle;
 }
 
-static void lead_propose(struct lead *lead, const struct barrier *barrier,
+static void lead_propose(struct lead *lead, const struct order_barrier *barrier,
                          struct repartition_decision decision,
                          const struct repartition_survey *survey)
 {

@@ -65,7 +65,7 @@ static void ordered_switched(void *arg, struct step *step, enum err err,
     ordered_resume(own);
 }
 
-static struct str ordered_explain_cancel(const struct barrier *barrier,
+static struct str ordered_explain_cancel(const struct order_barrier *barrier,
                                          struct arena *arena)
 {
     struct str readers = barrier_groups_text(barrier->awaited, arena);
@@ -91,7 +91,7 @@ static struct str ordered_explain_cancel(const struct barrier *barrier,
         barrier->problem.len > 0 ? ", and " : "", STR_ARG(barrier->problem));
 }
 
-static struct str ordered_explain_expiry(const struct barrier *barrier,
+static struct str ordered_explain_expiry(const struct order_barrier *barrier,
                                          struct arena *arena)
 {
     const char *time =
@@ -110,7 +110,8 @@ static struct str ordered_explain_expiry(const struct barrier *barrier,
                         barrier_groups_text(barrier->awaited, arena).ptr, time);
 }
 
-static void ordered_fail(struct ordered *own, const struct barrier *barrier)
+static void ordered_fail(struct ordered *own,
+                         const struct order_barrier *barrier)
 {
     if (own->memory.has_failed) {
         ordered_end(own, own->err, own->error);
@@ -157,7 +158,7 @@ static void ordered_look(struct env_timer *timer)
     struct ordered *own = container_of(timer, struct ordered, timer);
     const struct topic *topic =
         repartitions_find_topic(own->user->all, own->topic_id);
-    const struct barrier *barrier = topic == NULL ? NULL : topic->barrier;
+    const struct order_barrier *barrier = topic == NULL ? NULL : topic->barrier;
 
     switch (repartition_follow(&own->memory, barrier)) {
     case REPARTITION_WAIT:

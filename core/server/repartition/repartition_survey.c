@@ -77,7 +77,7 @@ static struct barrier_groups survey_list(struct repartition_inquiry *inquiry,
 static struct str survey_explain(struct repartition_inquiry *inquiry,
                                  int32_t partition)
 {
-    const struct barrier *barrier = inquiry->topic->barrier;
+    const struct order_barrier *barrier = inquiry->topic->barrier;
     int lane = (int)inquiry->lanes[partition];
     struct arena *arena = &inquiry->arena;
 

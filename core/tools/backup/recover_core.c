@@ -695,7 +695,7 @@ static enum err rewrite_barriers(struct rewrite *r)
     struct topic *topic;
 
     for (size_t at = 0; !err && topics_next(&r->state->topics, &at, &topic);) {
-        const struct barrier *barrier = topic->barrier;
+        const struct order_barrier *barrier = topic->barrier;
 
         if (!barrier_is_over(barrier)) {
             err = rewrite_apply(

@@ -66,7 +66,8 @@ static void apply_show_barrier(struct apply_batch *batch,
                                const struct jsontree *row)
 {
     struct str topic = jsontree_member(row, "changing")->text;
-    struct barrier barrier = {.problem = jsontree_member(row, "problem")->text};
+    struct order_barrier barrier = {.problem =
+                                        jsontree_member(row, "problem")->text};
     const char *before = map_find(&batch->progress, topic);
     struct arena arena = {0};
     struct str *names = NULL;

@@ -6,7 +6,8 @@
 static void an_applier_does_not_follow_a_later_change(void **unused)
 {
     struct repartition_applier applier = {.change = 5};
-    struct barrier later = {.phase = BARRIER_SWITCH, .change = 9, .index = 11};
+    struct order_barrier later = {
+        .phase = BARRIER_SWITCH, .change = 9, .index = 11};
 
     assert_int_equal(repartition_follow(&applier, &later),
                      REPARTITION_OVERTAKEN);
@@ -30,7 +31,8 @@ static void a_deleted_topic_ends_the_step(void **unused)
 static void an_applier_uses_each_pause_once(void **unused)
 {
     struct repartition_applier applier = {.change = 5};
-    struct barrier barrier = {.phase = BARRIER_SWITCH, .change = 5, .index = 7};
+    struct order_barrier barrier = {
+        .phase = BARRIER_SWITCH, .change = 5, .index = 7};
 
     assert_int_equal(repartition_follow(&applier, &barrier),
                      REPARTITION_SWITCH);
@@ -43,7 +45,7 @@ static void an_applier_uses_each_pause_once(void **unused)
 /* In the world, each of these three checks hides the loss of another. */
 static void a_new_leader_spoils_the_pause(void **unused)
 {
-    struct barrier barrier = {.change = 5, .index = 5, .epochs = 2};
+    struct order_barrier barrier = {.change = 5, .index = 5, .epochs = 2};
     struct repartition_facts facts = {.barrier = &barrier, .epochs = 3};
     struct repartition memory = {0};
 
