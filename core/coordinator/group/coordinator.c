@@ -432,6 +432,31 @@ void coordinator_leave(struct coordinator_leave *leave)
     coordinator_ask_start(&leave->ask, coordinator_leave_run);
 }
 
+/* A rebalance that is under way is left to the next round. */
+static void coordinator_follow_growth(struct growth *growth,
+                                      struct str group_id, struct str reader_id)
+{
+    struct hosted *hosted = map_find(
+        &container_of(growth, struct coordinator, growth)->groups, group_id);
+    struct group *group = hosted == NULL ? NULL : hosted->group;
+    struct group_effects effects = {0};
+    struct group_member *reader;
+
+    if (group == NULL || group->state != GROUP_STABLE) {
+        return;
+    }
+    reader = group_find_member(group, reader_id);
+    if (reader != NULL) {
+        group_follow_growth(group, reader, hosted_now_ms(hosted), &effects);
+        hosted_perform(hosted, &effects);
+    }
+}
+
+const struct growth *coordinator_growth(const struct coordinator *coordinator)
+{
+    return &coordinator->growth;
+}
+
 struct coordinator *coordinator_open(const struct coordinator_options *options)
 {
     struct coordinator *coordinator = MEM_NEW(struct coordinator);
@@ -453,7 +478,10 @@ struct coordinator *coordinator_open(const struct coordinator_options *options)
     coordinator->matcher.controller = options->controller;
     coordinator->matcher.matched = hosted_consumer_matched;
     group_refresh_init(coordinator);
-    growth_start(coordinator);
+    coordinator->growth.controller = options->controller;
+    coordinator->growth.env = coordinator->env;
+    coordinator->growth.rebalance = coordinator_follow_growth;
+    growth_start(&coordinator->growth);
     survey_serve(&coordinator->options);
     coordinator->watch.role = tenure_follow;
     controller_watch(options->controller, &coordinator->watch);
@@ -469,7 +497,7 @@ void coordinator_stop(struct coordinator *coordinator)
     coordinator->stopping = true;
     survey_stop_serving(&coordinator->options);
     controller_unwatch(&coordinator->watch);
-    growth_stop(coordinator);
+    growth_stop(&coordinator->growth);
     tenure_abandon_groups(coordinator, ERR_COORDINATOR_NOT_AVAILABLE);
     env_timer_stop(coordinator->env, &coordinator->next_answers);
     coordinator_send(coordinator, &coordinator->answers);

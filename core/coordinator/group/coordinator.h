@@ -158,4 +158,7 @@ struct coordinator_consumer_heartbeat {
 void coordinator_consumer_heartbeat(
     struct coordinator_consumer_heartbeat *beat);
 
+/* Any loop. See growth.h. */
+const struct growth *coordinator_growth(const struct coordinator *coordinator);
+
 #endif

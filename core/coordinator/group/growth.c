@@ -1,8 +1,8 @@
 /* growth.c - see growth.h. */
 #include "coordinator/group/growth.h"
 
+#include "base/bytes.h"
 #include "coordinator/consumer/embedded_core.h"
-#include "coordinator/group/coordinator_private.h"
 
 /* Before each round. The first lets the other brokers apply the command. */
 static const int64_t growth_pauses_ms[] = {1000, 9000, 9000};
@@ -25,12 +25,11 @@ static size_t growth_slot(struct uuid topic_id)
 }
 
 /* shares: struct growth_share, by the name that the group reads. */
-static void growth_add_member(const struct coordinator *coordinator,
+static void growth_add_member(const struct growth *growth,
                               const struct stored_member *member,
                               struct arena *arena, struct map *shares)
 {
-    const struct topics *topics =
-        &controller_state(coordinator->options.controller)->topics;
+    const struct topics *topics = &controller_state(growth->controller)->topics;
     struct consumer_protocol_assignment all;
 
     if (!embedded_read_assignment(member->assignment, arena, &all)) {
@@ -44,7 +43,7 @@ static void growth_add_member(const struct coordinator *coordinator,
         struct growth_share *share = map_find(shares, own->topic);
 
         if (source == NULL || own->partitions_count == 0 ||
-            map_find(&coordinator->growth.topics, growth_key(source)) == NULL) {
+            map_find(&growth->topics, growth_key(source)) == NULL) {
             continue;
         }
         if (share == NULL) {
@@ -59,31 +58,10 @@ static void growth_add_member(const struct coordinator *coordinator,
     }
 }
 
-/* A rebalance that is under way is left to the next round. */
-static void growth_rebalance(struct coordinator *coordinator,
-                             const struct stored_group *stored,
-                             struct str reader_id)
-{
-    struct hosted *hosted = map_find(&coordinator->groups, stored->group_id);
-    struct group *group = hosted == NULL ? NULL : hosted->group;
-    struct group_effects effects = {0};
-    struct group_member *reader;
-
-    if (group == NULL || group->state != GROUP_STABLE) {
-        return;
-    }
-    reader = group_find_member(group, reader_id);
-    if (reader != NULL) {
-        group_follow_growth(group, reader, hosted_now_ms(hosted), &effects);
-        hosted_perform(hosted, &effects);
-    }
-}
-
-static void growth_check_group(struct coordinator *coordinator,
+static void growth_check_group(struct growth *growth,
                                const struct stored_group *stored)
 {
-    struct growth *growth = &coordinator->growth;
-    int64_t now_ms = env_now_ms(coordinator->env);
+    int64_t now_ms = env_now_ms(growth->env);
     struct str reader = STR_NULL;
     struct arena arena = {0};
     struct map shares = {0};
@@ -91,7 +69,7 @@ static void growth_check_group(struct coordinator *coordinator,
     void *found;
 
     for (int32_t i = 0; i < stored->members_count; i++) {
-        growth_add_member(coordinator, &stored->members[i], &arena, &shares);
+        growth_add_member(growth, &stored->members[i], &arena, &shares);
     }
     for (size_t at = 0; map_next(&shares, &at, &name, &found);) {
         const struct growth_share *share = found;
@@ -103,7 +81,7 @@ static void growth_check_group(struct coordinator *coordinator,
         }
     }
     if (!str_is_null(reader)) {
-        growth_rebalance(coordinator, stored, reader);
+        growth->rebalance(growth, stored->group_id, reader);
     }
     map_fini(&shares);
     arena_reset(&arena);
@@ -111,21 +89,18 @@ static void growth_check_group(struct coordinator *coordinator,
 
 static void growth_run_round(struct env_timer *timer)
 {
-    struct coordinator *coordinator =
-        container_of(timer, struct coordinator, growth.timer);
-    struct growth *growth = &coordinator->growth;
-    const struct groups *groups =
-        &controller_state(coordinator->options.controller)->groups;
+    struct growth *growth = container_of(timer, struct growth, timer);
+    const struct groups *groups = &controller_state(growth->controller)->groups;
     const struct stored_group *stored;
 
     for (size_t at = 0; groups_next(groups, &at, &stored);) {
         if (stored->type == GROUP_TYPE_CLASSIC &&
             str_eq(stored->protocol_type, STR_LIT("consumer"))) {
-            growth_check_group(coordinator, stored);
+            growth_check_group(growth, stored);
         }
     }
     if (++growth->round < ARRAY_COUNT(growth_pauses_ms)) {
-        env_timer_set(coordinator->env, timer, growth_pauses_ms[growth->round]);
+        env_timer_set(growth->env, timer, growth_pauses_ms[growth->round]);
     } else {
         map_fini(&growth->topics);
     }
@@ -135,40 +110,35 @@ static void growth_run_round(struct env_timer *timer)
 static void growth_note(struct controller_watch *watch,
                         const struct state_result *result)
 {
-    struct coordinator *coordinator =
-        container_of(watch, struct coordinator, growth.watch);
-    struct growth *growth = &coordinator->growth;
+    struct growth *growth = container_of(watch, struct growth, watch);
 
     if (result->type != COMMAND_ADD_PARTITIONS || result->err != ERR_NONE) {
         return;
     }
     if (growth->round > 0 || map_count(&growth->topics) == 0) {
         growth->round = 0;
-        env_timer_set(coordinator->env, &growth->timer, growth_pauses_ms[0]);
+        env_timer_set(growth->env, &growth->timer, growth_pauses_ms[0]);
     }
     (void)map_put(&growth->topics, growth_key(result->topic_after), growth);
 }
 
-void growth_start(struct coordinator *coordinator)
+void growth_start(struct growth *growth)
 {
-    coordinator->growth.timer.fire = growth_run_round;
-    coordinator->growth.watch.applied = growth_note;
-    controller_watch(coordinator->options.controller,
-                     &coordinator->growth.watch);
+    growth->timer.fire = growth_run_round;
+    growth->watch.applied = growth_note;
+    controller_watch(growth->controller, &growth->watch);
 }
 
-void growth_stop(struct coordinator *coordinator)
+void growth_stop(struct growth *growth)
 {
-    controller_unwatch(&coordinator->growth.watch);
-    env_timer_stop(coordinator->env, &coordinator->growth.timer);
-    map_fini(&coordinator->growth.topics);
+    controller_unwatch(&growth->watch);
+    env_timer_stop(growth->env, &growth->timer);
+    map_fini(&growth->topics);
 }
 
-bool growth_is_stale(const struct coordinator *coordinator,
-                     const struct uuid *topic_id, int64_t since_ms)
+bool growth_is_stale(const struct growth *growth, const struct uuid *topic_id,
+                     int64_t since_ms)
 {
-    const struct growth *growth = &coordinator->growth;
-
     return since_ms < (topic_id == NULL
                            ? growth->last_ms
                            : growth->stale_ms[growth_slot(*topic_id)]);

@@ -17,11 +17,14 @@
 /* Topics that share a slot cost each other's readers a needless refresh. */
 enum { GROWTH_SLOTS = 1024 };
 
-struct coordinator;
-
-/* A part of the coordinator; all its fields are private. */
 struct growth {
-    struct controller_watch watch;
+    struct controller *controller;
+    struct env *env;
+    /* reader: the id of a member that reads the grown topic. */
+    void (*rebalance)(struct growth *growth, struct str group_id,
+                      struct str reader);
+
+    struct controller_watch watch; /* private from here on */
     struct env_timer timer;
     struct map topics; /* the ids of the grown topics */
     size_t round;
@@ -31,12 +34,12 @@ struct growth {
 };
 
 /* Control loop. */
-void growth_start(struct coordinator *coordinator);
-void growth_stop(struct coordinator *coordinator);
+void growth_start(struct growth *growth);
+void growth_stop(struct growth *growth);
 
 /* Any loop. Whether a group lacked new partitions after since_ms, of the
  * monotonic clock. topic_id: NULL for any topic. */
-bool growth_is_stale(const struct coordinator *coordinator,
-                     const struct uuid *topic_id, int64_t since_ms);
+bool growth_is_stale(const struct growth *growth, const struct uuid *topic_id,
+                     int64_t since_ms);
 
 #endif

@@ -27,6 +27,7 @@
  *
  * Source: protocol guide, "Fetch"; KIP-74 (max_bytes), KIP-227 (sessions),
  *         KIP-320 (leader epochs), KIP-516 (topic ids). */
+#include "coordinator/group/coordinator.h"
 #include "coordinator/group/growth.h"
 #include "server/api/configs.h"
 #include "server/api/dispatch.h"
@@ -539,14 +540,15 @@ static void fetch_throttle(struct fetch *f)
  * only on connections that are older than that round. */
 static bool fetch_take_refresh(const struct fetch *f)
 {
-    const struct coordinator *coordinator = f->r->api->options.coordinator;
+    const struct growth *growth =
+        coordinator_growth(f->r->api->options.coordinator);
     int64_t now_ms = env_now_ms(fetch_env(f));
     int64_t *refreshed_ms = session_refreshed_ms(f->r);
     int64_t since_ms =
         MAX(*refreshed_ms, now_ms - MIN(conn_age_ms(f->r->request->conn),
                                         FETCH_METADATA_AGE_MS));
 
-    if (!growth_is_stale(coordinator, NULL, since_ms)) {
+    if (!growth_is_stale(growth, NULL, since_ms)) {
         return false;
     }
     for (uint32_t i = 0; i < f->item_count; i++) {
@@ -557,8 +559,7 @@ static bool fetch_take_refresh(const struct fetch *f)
                 ? NULL
                 : lookup_resolve(f->r, lookup_topic(f->r, &named));
 
-        if (topic != NULL &&
-            growth_is_stale(coordinator, &topic->id, since_ms)) {
+        if (topic != NULL && growth_is_stale(growth, &topic->id, since_ms)) {
             *refreshed_ms = now_ms;
             return true;
         }
