@@ -2,6 +2,7 @@
 #include "tools/client/interleave_core.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 
 /* Timestamps can make records wait for each other in a circle. */
 enum { INTERLEAVE_WAITS_MAX = 32 };
@@ -149,6 +150,7 @@ static struct interleave_record *interleave_pop(struct interleave *merge,
     }
     link = interleave_find_run(record->key, queue);
     run = *link;
+    must(run != NULL);
     run->first = record->next_of_key;
     if (run->first == NULL) {
         *link = run->next;
