@@ -1,4 +1,4 @@
-"""What `keep_order` costs on three brokers, during a change and between changes.
+"""What `keep_order` costs on three brokers, during and between changes.
 
 The reference is a topic that differs only in that key."""
 import contextlib
@@ -40,7 +40,8 @@ class Brokers(TidemarkTrio):
             f'plugins = {{ path = "{ROOT}/plugins" }}\ntopics = {{}}\n' +
             "".join(f"topics.{topic} = {{ partitions = {self.widths[topic]}, "
                     f'partitioner = "{self.rules[topic]}", '
-                    f"keep_order = {key} }}\n" for topic, key in TOPICS.items()))
+                    f"keep_order = {key} }}\n"
+                    for topic, key in TOPICS.items()))
 
     def change(self, topic: str, kind: str) -> None:
         if kind == "growth":
@@ -79,7 +80,8 @@ def loading(trio: Brokers, topic: str) -> Iterator[Callable[[], Figures]]:
         return json.loads(line)
 
     with subprocess.Popen(
-            ["taskset", "-c", brokers.CLIENT_CPU, python_clients() / "bin/python",
+            ["taskset", "-c", brokers.CLIENT_CPU,
+             python_clients() / "bin/python",
              pathlib.Path(__file__).with_name("keep_order_load.py"), trio.boot,
              topic], text=True, stdin=subprocess.PIPE,
             stdout=subprocess.PIPE) as load:
@@ -121,7 +123,8 @@ def change_row(topic: str, kind: str, turns: list[dict[str, Figures]]) -> Row:
         row.cells[f"{client}: beyond no change, ms"] = (
             spread(added) * (kind != "none"))
         if topic == "ordered":
-            row.missed += above(max(added), most, f"{kind}: {client}'s delay, ms")
+            row.missed += above(max(added), most,
+                                f"{kind}: {client}'s delay, ms")
     row.cells["until new partitions are read, s"] = (
         spread(runs("new_s")) * (kind == "growth"))
     if kind == "growth":
@@ -167,7 +170,8 @@ def run_cost() -> Iterator[Row]:
             turns.append({topic: measure_cost(trio, topic)
                           for topic in sorted(TOPICS, reverse=i % 2 == 1)})
     for figure in turns[0]["ordered"]:
-        ours, free = ([turn[topic][figure] for turn in turns] for topic in TOPICS)
+        ours, free = ([turn[topic][figure] for turn in turns]
+                      for topic in TOPICS)
         ratios = [a / b for a, b in zip(ours, free, strict=True)]
         yield Row({"figure": figure,
                    "with `keep_order`": short(statistics.median(ours)),

@@ -1,8 +1,8 @@
 """keep_order_load.py BOOTSTRAP TOPIC
 
-Runs an idempotent producer and a classic group of confluent-kafka, which commits
-automatically. For each line of the input, it waits until the group has read all
-records so far, and prints JSON with the figures since the previous line."""
+Runs an idempotent producer and a classic group of confluent-kafka, which
+commits automatically. For each line of the input, it waits until the group has
+read all records so far, and prints the figures since the last line as JSON."""
 import json
 import os
 import sys
@@ -30,7 +30,8 @@ class Load:
         for work in self.produce, self.consume:
             threading.Thread(target=work, daemon=True).start()
 
-    def on_report(self, error: ck.KafkaError | None, record: ck.Message) -> None:
+    def on_report(self, error: ck.KafkaError | None,
+                  record: ck.Message) -> None:
         if error:
             fail(error)
         sent_at = self.unreported.pop(int(record.key()))

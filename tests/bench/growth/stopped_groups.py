@@ -1,4 +1,4 @@
-"""`apply` doubles a topic with `keep_order` beside N stopped groups, seconds."""
+"""Growth of a topic with `keep_order` beside N stopped groups, seconds."""
 import concurrent.futures
 import pathlib
 import struct
@@ -38,7 +38,8 @@ def run_group(port: int, number: int) -> None:
         port, ask.OFFSET_COMMIT, 2, sender + struct.pack(">qi", -1, 1) + topic
         + struct.pack(">iiqh", 1, 0, 0, 0))
     expect(committed[-2:], NO_ERROR, "OffsetCommit")
-    expect(ask.ask(port, LEAVE_GROUP, 0, group + member), NO_ERROR, "LeaveGroup")
+    expect(ask.ask(port, LEAVE_GROUP, 0, group + member), NO_ERROR,
+           "LeaveGroup")
 
 
 def measure(broker: Callable, size: int) -> float:

@@ -44,7 +44,7 @@ ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 CALM_S = 15  # longer than a producer waits before it repeats a request
-# In so many rounds, each worker has committed and aborted, and a change is done.
+# In so many rounds, each worker commits and aborts, and a change is done.
 BUSY_ROUNDS = 5
 # Of a broker's memory after its first whole round. Caches fill for some
 # minutes, and the heaps of its threads fragment: that adds about 14 MiB.
@@ -165,7 +165,8 @@ class Run:
         self.wait("the producers start", lambda: all(
             producer.client.ready.is_set() for producer in self.producers))
         self.check()
-        self.wait_consumed(chaos_order.GROUP, CARTS)  # or no change waits for it
+        # A change waits only for groups that have offsets.
+        self.wait_consumed(chaos_order.GROUP, CARTS)
 
     def is_in_sync(self, node):
         answer = node.metadata()
@@ -308,7 +309,8 @@ class Run:
         try:
             self.wait("the change ends", lambda: changer.is_settled)
         except TimeoutError:
-            pytest.fail(f"CHANGE: it does not end: {changer.row}", pytrace=False)
+            pytest.fail(f"CHANGE: it does not end: {changer.row}",
+                        pytrace=False)
         self.wait_reports(PATIENCE_S)
         self.wait_read([CARTS])
         sent = [r for r in self.sent() if r.lane[0] == CARTS.name]
@@ -324,8 +326,10 @@ class Run:
 
         with contextlib.suppress(TimeoutError):  # the checker names the records
             while before := unread():
-                self.wait("the group reads on", lambda old=before: unread() != old)
-        self.fail_for(eras.check_reader(sent, stored, history, packers.values()))
+                self.wait("the group reads on",
+                          lambda old=before: unread() != old)
+        self.fail_for(
+            eras.check_reader(sent, stored, history, packers.values()))
 
     def check_views(self):
         witness = self.witness
@@ -429,7 +433,8 @@ class Run:
                  f"records ({unread} expired unread), "
                  f"{sum(len(p.outcomes) for p in self.pipelines)} "
                  f"transactions, {self.hangs.total()} watchdog exits, "
-                 f"{self.changer.summary()}; broker 1 has {memory / 1024:.1f} MiB")
+                 f"{self.changer.summary()}; "
+                 f"broker 1 has {memory / 1024:.1f} MiB")
         if self.cluster[1].process is not watched:
             self.memory.clear()
             return
@@ -514,8 +519,8 @@ class Run:
         for partition in chaos_topics.grown_partitions(self.cluster):
             self.wait(f"the copies of {partition} are equal",
                       lambda p=partition: self.are_copies_equal(p))
-        assert self.rounds < BUSY_ROUNDS or self.changer.history.count("done"), (
-            self.changer.summary())
+        done = self.changer.history.count("done")
+        assert self.rounds < BUSY_ROUNDS or done, self.changer.summary()
         for worker in (w for p in self.pipelines for w in p.workers):
             idle = chaos_sum.check_worker(worker.name, worker.pipeline.outcomes)
             assert self.rounds < BUSY_ROUNDS or not idle, idle

@@ -178,7 +178,8 @@ class Changer(Worker):
 
         choices = [("another rule", other("large", LARGE))]
         if rule.partitions < PARTITIONS_MAX:
-            choices.append(("growth", other("partitions", [rule.partitions + 1])))
+            choices.append(
+                ("growth", other("partitions", [rule.partitions + 1])))
         if rule.partitions > 2:
             choices.append(("active partitions", other(
                 "active", [None, *range(2, rule.partitions)])))

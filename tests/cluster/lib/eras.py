@@ -68,7 +68,7 @@ def check_stored(sent, stored, eras):
 
 def check_reader(sent, stored, eras, values):
     """values: in the order in which the reader processed them. Two records may
-    swap only if they are of different eras, and no barrier between them held."""
+    swap only if their eras differ, and no barrier between them has held."""
     copies = {copy.value: copy for copy in stored}
 
     def with_copies(problem):

@@ -1,5 +1,5 @@
-"""An operator changes a topic with `keep_order` four times under load. No client
-restarts or gets an error, and each reader keeps each customer's order."""
+"""An operator changes a topic with `keep_order` four times under load. No
+client restarts or gets an error, and each reader keeps each customer's order."""
 import contextlib
 import json
 import random
@@ -141,8 +141,9 @@ class Load:
 
     def wait_progress(self):
         """Until all readers have a later record of each producer."""
-        self.wait_processed({f"{shop.name} {len(shop.ledger.sent) + 40}".encode()
-                             for shop in self.shops})
+        self.wait_processed({
+            f"{shop.name} {len(shop.ledger.sent) + 40}".encode()
+            for shop in self.shops})
 
     def finish(self):
         for shop in self.shops:
