@@ -100,6 +100,9 @@ def test_consumers_stop_at_the_barrier_until_all_readers_reach_it(site, raw,
                 assert seen(raw, name, 1, level) == []
         part = calls.fetch(raw, topic, partition=1)
         assert (part["LastStableOffset"], part["HighWatermark"]) == (0, 1)
+        answer = raw.call("ListOffsets", 1, ReplicaId=-1, Topics=[{
+            "Name": topic, "Partitions": [{"PartitionIndex": 1, "Timestamp": -1}]}])
+        assert answer["Topics"][0]["Partitions"][0]["Offset"] == 0
         assert len(site.rows("consume", topic, "--to", "end")) == 3
 
         assert len(site.rows("sql", "select value from records where "
