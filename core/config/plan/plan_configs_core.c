@@ -154,19 +154,18 @@ static bool plan_is_set_for_letters(const struct plan_work *work,
                                     const struct topic_override *has)
 {
     struct str name = topic_name_without_dlq(topic->name);
-    const struct topic *owner;
-    int64_t value;
+    const struct topic *owner =
+        str_is_null(name) ? NULL
+                          : topics_find(&work->input->state->topics, name);
 
+    if (owner != NULL && str_eq(has->name, STR_LIT("retention.ms"))) {
+        return lineup_sets_retention(owner->serializers, has->value);
+    }
     if (str_is_null(name) || !str_eq(topic->source, STR_LIT("plugin"))) {
         return false;
     }
     if (str_eq(has->name, STR_LIT("cleanup.policy"))) {
         return str_eq(has->value, STR_LIT("delete"));
-    }
-    owner = topics_find(&work->input->state->topics, name);
-    if (owner != NULL && str_eq(has->name, STR_LIT("retention.ms"))) {
-        return owner->serializers != NULL && str_to_i64(has->value, &value) &&
-               value == owner->serializers->dead_letter_retention_ms;
     }
     return owner != NULL &&
            str_eq(has->value, topic_find_override(owner, has->name));

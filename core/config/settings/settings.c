@@ -104,6 +104,7 @@ static bool settings_read_file(struct settings_work *work)
         .take_nil = work->input->only_finds_broker ? NULL : settings_take_nil,
         .arg = work,
         .warnings = &work->warnings,
+        .must_start = settings_slips_only_warn(work),
     };
     struct value root;
 

@@ -348,7 +348,9 @@ bool settings_is_final(const char *path, size_t depth);
 /* settings_policy.c: the parts of `security` that go into the metadata. */
 void settings_check_policy(struct settings_work *work);
 
-/* settings_slips.c: evaluate_input's take_nil; arg: the work. */
+/* settings_slips.c: whether the file is read to start or to find a broker. */
+bool settings_slips_only_warn(const struct settings_work *work);
+/* evaluate_input's take_nil; arg: the work. */
 struct evaluate_nil;
 bool settings_take_nil(void *arg, const struct evaluate_nil *lost);
 /* Whether the value is a duration such as "6M". */

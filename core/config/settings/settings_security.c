@@ -27,7 +27,8 @@ static bool security_starts(const char *text, const char *start)
 
 bool settings_is_final(const char *path, size_t depth)
 {
-    return strcmp(path, "security.acls") == 0 ||
+    return strcmp(path, "unmanaged") == 0 ||
+           strcmp(path, "security.acls") == 0 ||
            strcmp(path, "security.quotas") == 0 ||
            strcmp(path, "security.superusers") == 0 ||
            (depth == 2 && security_starts(path, "views.")) ||

@@ -12,7 +12,7 @@
 
 enum { SLIPS_SOURCE_SHOWN = 80 }; /* bytes */
 
-static bool slips_only_warn(const struct settings_work *work)
+bool settings_slips_only_warn(const struct settings_work *work)
 {
     return work->input->is_for_broker || work->input->only_finds_broker;
 }
@@ -20,7 +20,7 @@ static bool slips_only_warn(const struct settings_work *work)
 static void slips_refuse(struct settings_work *work, struct value_place place,
                          const char *path, const char *text)
 {
-    if (slips_only_warn(work)) {
+    if (settings_slips_only_warn(work)) {
         complaint_add(&work->warnings, place, path,
                       "%s; until you correct it, the broker skips this item "
                       "and keeps the stored one",
@@ -105,7 +105,8 @@ bool settings_take_nil(void *arg, const struct evaluate_nil *lost)
         (void)map_put(&work->widened_views, lost->path[1], work);
         slips_refuse(work, lost->place, path, why.text);
     } else {
-        complaint_add(slips_is_copied_view(lost) && !slips_only_warn(work)
+        complaint_add(slips_is_copied_view(lost) &&
+                              !settings_slips_only_warn(work)
                           ? &work->doubts
                           : &work->warnings,
                       lost->place, path, "%s", why.text);
@@ -140,7 +141,8 @@ bool settings_check_months(struct settings_work *work,
     if (deletes) {
         slips_refuse(work, given->value->place, given->path, why.text);
     } else {
-        complaint_add(slips_only_warn(work) ? &work->warnings : &work->doubts,
+        complaint_add(settings_slips_only_warn(work) ? &work->warnings
+                                                     : &work->doubts,
                       given->value->place, given->path, "%s", why.text);
     }
     return deletes;

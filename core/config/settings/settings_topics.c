@@ -97,7 +97,8 @@ static void topic_check_unmanaged(struct settings_work *work)
     for (size_t i = 0; i < out->unmanaged_count; i++) {
         struct str pattern = out->unmanaged[i];
 
-        if (pattern.len == 0 ||
+        if (pattern.len == 0 || strstr(pattern.ptr, "-.*") != NULL ||
+            strstr(pattern.ptr, "_.*") != NULL ||
             strspn(pattern.ptr, TOPIC_PATTERN_BYTES) < pattern.len) {
             settings_fields_refuse(
                 work, given,

@@ -65,7 +65,12 @@ static bool take_is_misplaced(struct settings_work *work,
          strncmp(parent, "topics.", strlen("topics.")) != 0)) {
         return false;
     }
-    if (field != NULL) {
+    if (field != NULL && str_eq(key, str_of(field))) {
+        complaint_add(
+            &work->complaints, taken->value->place, parent,
+            "\"%s\" is a key of one topic: write topics.NAME.%s = ...", field,
+            field);
+    } else if (field != NULL) {
         complaint_add(&work->complaints, taken->value->place, parent,
                       "unknown key \"%.*s\"; did you mean \"%s\"?",
                       STR_ARG(key), field);

@@ -114,10 +114,12 @@ static void warnings_check_dlq_retention(const struct settings *settings,
         return;
     }
     dlq = settings_find_topic(settings, name);
-    config = dlq == NULL
-                 ? NULL
-                 : settings_find_config(&dlq->configs, STR_LIT("retention.ms"));
-    if (config == NULL || !str_to_i64(str_of(config->value), &own_ms) ||
+    if (dlq == NULL ||
+        !settings_mentions_config(dlq, STR_LIT("retention.ms"))) {
+        return;
+    }
+    config = settings_find_config(&dlq->configs, STR_LIT("retention.ms"));
+    if (config != NULL && str_to_i64(str_of(config->value), &own_ms) &&
         own_ms == topic->serializers->dead_letter_retention_ms) {
         return;
     }

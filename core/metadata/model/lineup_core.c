@@ -173,3 +173,11 @@ struct str lineup_text(const struct lineup *lineup, struct arena *arena)
     }
     return text;
 }
+
+bool lineup_sets_retention(const struct lineup *lineup, struct str value)
+{
+    int64_t ms;
+
+    return lineup != NULL && str_to_i64(value, &ms) &&
+           ms == lineup->dead_letter_retention_ms;
+}

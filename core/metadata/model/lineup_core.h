@@ -115,4 +115,8 @@ bool lineup_uses(const struct lineup *lineup, struct str plugin,
 /* The plugins of the items: "json-schema,redact". */
 struct str lineup_text(const struct lineup *lineup, struct arena *arena);
 
+/* Whether this retention.ms of NAME.dlq is the one that the lineup declares.
+ * lineup: may be NULL. */
+bool lineup_sets_retention(const struct lineup *lineup, struct str value);
+
 #endif

@@ -86,6 +86,9 @@ struct evaluate_input {
     bool (*take_nil)(void *arg, const struct evaluate_nil *lost);
     void *arg;
     struct complaints *warnings; /* of a file that cannot be watched for nil */
+    /* A loop over an included text only warns: a broker may have run with it.
+     */
+    bool must_start;
 };
 
 /* Runs the file. *root is a map of the globals, in the arena of complaints.

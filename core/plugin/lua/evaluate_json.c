@@ -14,6 +14,7 @@
 #include <lauxlib.h>
 
 #define JSON_OBJECT_MARK "tidemark.object" /* metatable of decoded objects */
+#define JSON_LOOP        "%s is a text, so a loop finds nothing in it: "
 #define JSON_REMEDY                                                            \
     "write json.decode(include \"FILE\") for JSON, or "                        \
     "text:gmatch(\"[^\\n]+\") for lines"
@@ -179,19 +180,22 @@ static int json_decode(lua_State *lua)
 /* ipairs, pairs or next. Upvalue: the function itself. */
 static int json_guard_loop(lua_State *lua)
 {
+    const struct evaluate_input *input = evaluate_of(lua)->input;
     const struct evaluate_included *file = json_find_file(lua, 1);
 
-    if (lua_isnil(lua, 1)) {
-        file = evaluate_of(lua)->indexed; /* as in ipairs(text.items) */
+    if (file != NULL && !input->must_start) {
+        return luaL_error(lua, JSON_LOOP JSON_REMEDY, file->path);
     }
-    if (file != NULL) {
-        return luaL_error(
-            lua, "%s is a text, so a loop finds nothing in it: " JSON_REMEDY,
-            file->path);
+    if (lua_type(lua, 1) == LUA_TSTRING && lua_rawlen(lua, 1) > 0 &&
+        input->warnings != NULL) {
+        complaint_add(input->warnings, evaluate_place(lua, 1), NULL,
+                      JSON_LOOP JSON_REMEDY,
+                      file == NULL ? "this value" : file->path);
     }
     if (lua_isnil(lua, 1)) {
         return luaL_error(lua, "the loop gets nil, not a table: correct the "
-                               "name, or add `or {}` if it is optional");
+                               "name, or add `or {}` if it is optional. An "
+                               "included JSON file needs json.decode()");
     }
     return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
@@ -225,7 +229,7 @@ static int json_guard_field(lua_State *lua)
     if (lua_rawget(lua, lua_upvalueindex(1)) != LUA_TNIL) {
         return 1;
     }
-    e->indexed = file = json_find_file(lua, 1);
+    file = json_find_file(lua, 1);
     if (file != NULL && !file->has_warning && e->input->warnings != NULL) {
         file->has_warning = true;
         complaint_add(e->input->warnings, evaluate_place(lua, 1), NULL,

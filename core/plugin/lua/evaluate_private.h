@@ -37,8 +37,7 @@ struct evaluate {
     bool lacks_variable; /* env() has complained of one */
     struct map entries;  /* of input->joined: where each was last given */
     struct map included; /* struct evaluate_included, by the text's hash */
-    const struct evaluate_included *indexed; /* the last with a missing field */
-    size_t json_members;                     /* decoded so far */
+    size_t json_members; /* decoded so far */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */

@@ -204,15 +204,14 @@ static const char *lines_name(const struct scanner *s)
 
 /* Whether a written table drops the entries of a final one. A table that names
  * the global may keep them, as in { x, table.unpack(a.b) }. */
-static bool lines_drops_final(const struct scanner *s, struct str before,
-                              struct str now)
+static bool lines_drops_final(const struct scanner *s, struct str global,
+                              struct str before, struct str now)
 {
     const struct evaluate_input *input = s->lines->input;
-    const char *end = memchr(s->path.text, LINES_JOIN, s->path.bytes);
     struct lexer lexer;
 
-    if (input->is_final == NULL || end == NULL || before.len == 0 ||
-        now.len == 0 || before.ptr[0] != '{' || now.ptr[0] != '{' ||
+    if (input->is_final == NULL || before.len == 0 || now.len == 0 ||
+        before.ptr[0] != '{' || now.ptr[0] != '{' ||
         lines_same(before, STR_LIT("{}")) ||
         !input->is_final(lines_name(s), (size_t)s->path.depth)) {
         return false;
@@ -221,9 +220,7 @@ static bool lines_drops_final(const struct scanner *s, struct str before,
     do {
         lexer_next(&lexer);
     } while (lexer.kind != LEXER_END &&
-             (lexer.kind != LEXER_NAME ||
-              !str_eq(lexer.text,
-                      str_sub(s->path.text, (size_t)(end - s->path.text)))));
+             (lexer.kind != LEXER_NAME || !str_eq(lexer.text, global)));
     return lexer.kind == LEXER_END;
 }
 
@@ -247,7 +244,8 @@ static void lines_twice(struct scanner *s, const struct lines_value *before,
     }
     always = before->is_top && now->is_top &&
              !(s->may_be_data && evaluate_is_shared_name(global));
-    is_final = always && lines_drops_final(s, before->source, now->source);
+    is_final =
+        always && lines_drops_final(s, global, before->source, now->source);
     if (!is_final && !(now->table != NULL && now->table == before->table) &&
         !(always && lines_is_joined(s)) &&
         !(always && lines_is_setting(s, path) &&

@@ -2,6 +2,7 @@
 #include "tools/plan/export.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
+#include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "plugin/attach/internal_topics.h"
 
@@ -63,6 +64,29 @@ static int32_t export_count_replicas(const struct topic *topic)
     return count;
 }
 
+/* Whether `unmanaged` leaves it out. A topic stays if a file has given it a
+ * label or a plugin, or if the export's views or pipelines need it. */
+static bool export_ignores(struct export *export, const struct topic *topic)
+{
+    const struct topics *topics = &export->state->topics;
+    struct topic **views;
+    bool is_needed;
+
+    if (export->file == NULL ||
+        !settings_ignores_topic(export->file, topic->name)) {
+        return false;
+    }
+    is_needed = topic_has_plugins(topic) ||
+                topics_views_of(topics, topic, &export->arena, &views) > 0;
+    for (int32_t i = 0; i < topic->overrides_count; i++) {
+        is_needed |= label_is(topic->overrides[i].name);
+    }
+    for (int32_t i = 0; i < pipelines_count(topics->pipelines); i++) {
+        is_needed |= pipeline_uses(topics->pipelines->items[i], topic->name);
+    }
+    return !is_needed;
+}
+
 static void export_take_topic(struct export *export, const struct map *queued,
                               const struct topic *topic)
 {
@@ -70,9 +94,7 @@ static void export_take_topic(struct export *export, const struct map *queued,
     struct export_topic *out;
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
-        !export_selects(export, topic->name) ||
-        (export->file != NULL &&
-         settings_ignores_topic(export->file, topic->name)) ||
+        !export_selects(export, topic->name) || export_ignores(export, topic) ||
         export_is_internal(export, topic, owner)) {
         return;
     }
@@ -88,6 +110,10 @@ static void export_take_topic(struct export *export, const struct map *queued,
                     sizeof(out->configs.items[0]));
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         if (str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR)) ||
+            (owner != NULL && export_selects(export, owner->name) &&
+             str_eq(topic->overrides[i].name, STR_LIT("retention.ms")) &&
+             lineup_sets_retention(owner->serializers,
+                                   topic->overrides[i].value)) ||
             export_take_label(out, topic->overrides[i].name,
                               topic->overrides[i].value, &export->arena)) {
             continue;

@@ -89,6 +89,17 @@ def test_the_recipe_declares_the_topics_however_they_are_saved(
     save(tmp_path, json.dumps(resource("alone")))
     site.apply()
     assert site.topics() == {**TOPICS, "alone": 1}
+    save(tmp_path, json.dumps([resource("listed")]))
+    site.apply()
+    assert "listed" in site.topics()
+
+
+def test_a_broker_still_starts_with_a_loop_over_a_text(tmp_path, start_broker):
+    (tmp_path / "a.txt").write_text("a b")
+    (tmp_path / "config.lua").write_text(
+        'strict = true for _ in ipairs(include "a.txt") do end')
+    broker = start_broker(CONFIG=str(tmp_path / "config.lua"))
+    assert "a.txt is a text, so a loop finds nothing" in broker.log()
 
 
 def test_the_recipe_works_at_sighup_and_from_another_machine(tmp_path):
@@ -148,7 +159,7 @@ def test_values(tmp_path):
     ('for _ in next, (include "a.json") do end', "[1]", LOOP.format("a.json")),
     ('for _ in ipairs(include "a.txt") do end', "a b", LOOP.format("a.txt")),
     ('for _ in ipairs((include "a.json").items) do end', '{"items": [1]}',
-     LOOP.format("a.json")),
+     "An included JSON file needs json.decode()"),
     ('for _ in ipairs(json.decode(include "a.json")) do end', '{"items": [1]}',
      "config.lua:1: ipairs finds nothing in a JSON object"),
     ('for _ in ipairs(json.decode(include "a.json").itmes) do end', "{}",
@@ -172,7 +183,9 @@ def test_an_included_text_is_still_a_string(tmp_path):
     assert "warning" not in check(tmp_path, """
         local text = include "a.json"
         assert(type(text) == "string" and text:upper() .. #text == "[1]3")
-        for _ in ipairs "other" do end""")
+        for _ in ipairs "" do end""")
+    assert "warning: this value is a text, so a loop" in check(
+        tmp_path, 'for _ in ipairs "[1]" do end')
     assert "a.json is a text, so it has no fields" in check(tmp_path, """
         strict = true
         for _ in ipairs((include "a.json").items or {}) do end""")

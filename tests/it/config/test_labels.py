@@ -246,3 +246,25 @@ def test_labels_need_their_feature_level(tmp_path, start_broker):
         out = command("plan", "--data", own.broker.dir(), cwd=tmp_path,
                       code=1).stdout
         assert out.count(f"{keys.split()[0]} needs feature level 11") == 2
+
+
+def test_dead_letters_with_an_owner_keep_their_declared_retention(site):
+    def declare_letters(keys):
+        declare(site, "serializers = { 'msgpack' }, "
+                "dead_letter = { retention = '30d' }",
+                f"strict = true topics['t.dlq'] = {{ owner = 'shop', {keys} }}")
+
+    declare_letters("")
+    site.apply()
+    assert site.configs("t.dlq")["retention.ms"] == str(30 * 86_400_000)
+    assert "Nothing to do." in site.run("plan")[0]
+    assert "retention.ms" not in site.run("export", "t", "t.dlq")[0]
+    assert "retention.ms" in site.run("export", "t.dlq")[0]
+    declare_letters("config = { ['retention.ms'] = 'default' }")
+    assert "differs from dead_letter.retention" in site.run("plan", code=2)[1]
+
+
+def test_defaults_cannot_protect_all_topics(tmp_path):
+    (tmp_path / "config.lua").write_text("defaults = { protect = true }")
+    assert "write topics.NAME.protect =" in command(
+        "config", "check", cwd=tmp_path, code=1).stderr

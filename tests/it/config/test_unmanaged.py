@@ -69,8 +69,33 @@ def test_an_export_follows_the_config_that_it_is_given(site):
 
 
 @pytest.mark.parametrize("value", [
-    "true", "{ 1 }", "{ shop = true }", "{ '' }", "{ '^shop-.+' }", "'a,b'"])
+    "true", "{ 1 }", "{ shop = true }", "{ '' }", "{ '^shop-.+' }", "'a,b'",
+    "{ 'shop-.*' }"])
 def test_a_wrong_pattern_is_an_error(tmp_path, value):
     (tmp_path / "config.lua").write_text(f"unmanaged = {value}")
     assert re.search(r'unmanaged: expected .* \{ "shop-\*" \}', command(
         "config", "check", cwd=tmp_path, code=1).stderr)
+
+
+def test_an_export_keeps_the_topics_that_a_file_has_used(site):
+    for name in "shop-read", "shop-copied":
+        calls.create(site.raw, name)
+    (site.path / "config.lua").write_text(FILE + """
+        topics["shop-kept"] = { protect = true }
+        topics.copy = {}
+        views = { v = { from = "shop-read" } }
+        pipelines = { p = { from = "shop-copied", to = "copy" } }""")
+    site.apply()
+    (site.path / "config.lua").write_text(FILE)
+    text, _ = site.run("export", "--config", "config.lua")
+    assert set(re.findall(r'\["shop-(\w+)"\]', text)) == {
+        "orders", "kept", "read", "copied"}
+
+
+def test_a_second_file_may_only_add_patterns(tmp_path):
+    (tmp_path / "config.lua").write_text(FILE + 'include "team.lua"')
+    (tmp_path / "team.lua").write_text('unmanaged = { "team-*" }')
+    assert "table.insert()" in command("config", "check", cwd=tmp_path,
+                                       code=1).stderr
+    (tmp_path / "team.lua").write_text('table.insert(unmanaged, "team-*")')
+    command("config", "check", cwd=tmp_path)
