@@ -251,7 +251,7 @@ static void decide(const struct repartition_survey *survey)
     struct controller *c = &w.controller;
     const struct topic *topic = head()->topic;
     struct repartition_facts facts = {topic->barrier, topic_sum_epochs(topic),
-                                      w.steps, survey};
+                                      w.steps, survey, false};
     struct repartition_decision decision;
 
     c->asks_ms = 0;

@@ -15,6 +15,7 @@ struct steps_item {
 struct steps_follower {
     struct steps_item *item;
     struct steps_follower *next;
+    bool needs_only_plugin; /* so it can begin when the source is stored */
 };
 
 static void steps_release(struct steps_item *item)
@@ -56,7 +57,7 @@ static void steps_follow(struct steps_item *item, struct steps_item *first)
     struct steps_follower *follower =
         ARENA_NEW(item->order->arena, struct steps_follower);
 
-    *follower = (struct steps_follower){item, first->followers};
+    *follower = (struct steps_follower){.item = item, .next = first->followers};
     first->followers = follower;
     item->waits++;
 }
@@ -76,6 +77,7 @@ static void steps_order_one(struct steps_item *item, struct map *topics,
     }
     if (first != NULL) {
         steps_follow(item, first);
+        first->followers->needs_only_plugin = true;
     }
 }
 
@@ -351,6 +353,21 @@ struct step *steps_order_next(struct steps_order *order,
                               "partitioner can only change together");
     }
     return step;
+}
+
+void steps_order_share_plugin(struct steps_order *order,
+                              const struct step *step)
+{
+    struct steps_follower **link = &order->items[step - order->steps].followers;
+
+    while (*link != NULL) {
+        if ((*link)->needs_only_plugin) {
+            steps_release((*link)->item);
+            *link = (*link)->next;
+        } else {
+            link = &(*link)->next;
+        }
+    }
 }
 
 void steps_order_finish(struct steps_order *order, const struct step *step,

@@ -37,4 +37,9 @@ struct step *steps_order_next(struct steps_order *order,
 void steps_order_finish(struct steps_order *order, const struct step *step,
                         const struct topics *stored);
 
+/* The step has stored its plugin, but will run for long. Other topics with that
+ * plugin may begin. */
+void steps_order_share_plugin(struct steps_order *order,
+                              const struct step *step);
+
 #endif

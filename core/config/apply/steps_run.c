@@ -32,6 +32,8 @@ static void steps_tried(void *arg, struct step *step, enum err err,
     struct steps_run *run = arg;
 
     if (err == ERR_KEEPS_ORDER && run->options.change_in_order != NULL) {
+        steps_order_share_plugin(&run->order, step);
+        env_soon(run->env, &run->turn);
         run->options.change_in_order(&run->options, step, steps_changed, run);
     } else {
         steps_changed(run, step, err, error);

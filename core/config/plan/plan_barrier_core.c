@@ -2,7 +2,8 @@
  * barrier, because their topic has keep_order, and the items that this key
  * forbids.
  *
- * It follows partitioning_needs_barrier(), which needs stored plugins. */
+ * It follows partitioning_needs_barrier(), which needs stored plugins. A plan
+ * for a broker or a rollback leaves the refusals to the state. */
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
@@ -113,7 +114,8 @@ static void plan_add_barrier(struct plan_work *work, const struct topic *topic,
     if (item == NULL) {
         return;
     }
-    if ((after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0) {
+    if ((after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
+        !work->input->is_for_broker) {
         item->kind = PLAN_ERROR;
         item->is_early = false;
         item->why = STR_LIT(PARTITIONING_COMPACTED);
@@ -127,14 +129,15 @@ static void plan_add_barrier(struct plan_work *work, const struct topic *topic,
 static void plan_check_first(struct plan_work *work, const struct topic *topic,
                              struct plan_item *item)
 {
-    if (readers_in_order(work->input->state, topic, work->arena).count > 0) {
+    if (!work->input->is_for_broker &&
+        readers_in_order(work->input->state, topic, work->arena).count > 0) {
         item->kind = PLAN_ERROR;
         item->is_early = false;
         item->why = STR_LIT(
             "keep_order cannot keep the order while the topic gets its first "
             "live partitioner: first apply only partitioner = \"murmur2\" "
             "(the rule of Java's clients) or \"crc32\" (that of librdkafka), "
-            "then this change");
+            "without keep_order, and then this change");
     }
 }
 
@@ -151,8 +154,7 @@ void plan_mark_barriers(struct plan_work *work, const struct topic *topic,
                                                      ? topic->partitions_count
                                                      : items.growth->topic.to);
 
-    if (work->input->is_for_broker ||
-        mirror_is_read_only(topic->settings.mirror) ||
+    if (mirror_is_read_only(topic->settings.mirror) ||
         (wanted == NULL ? !topic_keeps_order(topic)
                         : str_is_null(wanted->spec.keep_order))) {
         return;

@@ -85,14 +85,17 @@ static void warnings_add_skipping(struct plan_warnings *list,
         arena_printf(
             arena,
             "%s could skip the first records of the new partitions, because "
-            "%s: set auto.offset.reset=earliest in the consumers",
+            "%s: set auto.offset.reset=earliest in the consumers%s",
             warnings_list_groups("group", topic->skipping,
                                  topic->skipping_count, arena)
                 .ptr,
             topic->is_below_level
                 ? "groups get offsets there only from feature level 11 on"
                 : "only groups that have subscribed and committed get "
-                  "offsets there"));
+                  "offsets there",
+            topic->keeps_order ? "; keep_order waits only in partitions where "
+                                 "they have committed"
+                               : ""));
 }
 
 /* What readers rely on, and would lose. */

@@ -124,8 +124,12 @@ struct order_barrier barrier_enter(const struct order_barrier *barrier,
 
 bool barrier_ignores(const struct order_barrier *barrier, struct str group_id)
 {
+    struct str pipeline = pipeline_of_group(group_id);
+
     for (int32_t i = 0; i < barrier->ignored.count; i++) {
-        if (attachment_matches(barrier->ignored.items[i], group_id)) {
+        if (attachment_matches(barrier->ignored.items[i], group_id) ||
+            (!str_is_null(pipeline) &&
+             str_eq(barrier->ignored.items[i], pipeline))) {
             return true;
         }
     }
@@ -198,7 +202,8 @@ struct str barrier_describe(const struct order_barrier *barrier,
         [BARRIER_PAUSE] = {"step 2 of 4, pause", "; waits for "},
         [BARRIER_SWITCH] = {"step 3 of 4, switch", "; waits for "},
         [BARRIER_DRAIN] = {"step 4 of 4, drain", "; consumers wait for "},
-        [BARRIER_DONE] = {"done, and all readers kept their order", ""},
+        [BARRIER_DONE] = {"done: the awaited readers have passed the barrier",
+                          ""},
         [BARRIER_EXPIRED] = {"made, but the barrier was removed early",
                              "; keys may be out of order for "},
         [BARRIER_CANCELLED] = {"cancelled", "; it waited for "}};

@@ -14,7 +14,6 @@
 #include "security/audit/change_audit.h"
 #include "cluster/replica/replica.h"
 #include "wire/delete_records.h"
-#include "wire/own_clients.h"
 
 enum { DELETE_TO_HIGH_WATERMARK = -1 };
 
@@ -134,13 +133,6 @@ static void delete_records_audit(struct api_request *r, struct str topic)
     }
 }
 
-/* Our own tools name the groups with unread records, and ask the operator. */
-static bool delete_records_is_confirmed(const struct api_request *r)
-{
-    return str_eq(r->client_id, STR_LIT(OWN_CLIENT_CLI)) ||
-           str_eq(r->client_id, STR_LIT(OWN_CLIENT_CONSOLE));
-}
-
 static void delete_records_start(struct delete_records_item *item,
                                  struct str topic)
 {
@@ -165,7 +157,8 @@ static void delete_records_start(struct delete_records_item *item,
                       : item->offset,
         .client = (uint64_t)(uintptr_t)d->r->request->conn,
         .origin =
-            delete_records_is_confirmed(d->r) ? TRIM_CONFIRMED : TRIM_BY_CLIENT,
+            /* Our tools name the groups with unread records, and ask. */
+        lookup_is_by_operator(d->r) ? TRIM_CONFIRMED : TRIM_BY_CLIENT,
         .done = delete_records_trimmed};
     delete_records_audit(d->r, topic);
     d->pending++;

@@ -213,7 +213,9 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         item->is_committed |= lookup_is_committed_only(list->r, found.topic) &&
                               in->timestamp != RECORDS_END_TIMESTAMP;
         err = list_offsets_answer(item, found.replica,
-                                  lookup_barrier(list->r, found.topic),
+                                  lookup_is_by_operator(list->r)
+                                      ? NULL
+                                      : lookup_barrier(list->r, found.topic),
                                   in->partition_index);
     }
     return err;

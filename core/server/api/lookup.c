@@ -43,6 +43,12 @@ bool lookup_is_by_mirror(const struct api_request *r)
     return attachment_matches(STR_LIT(MIRROR_ID_PREFIX "*"), r->client_id);
 }
 
+bool lookup_is_by_operator(const struct api_request *r)
+{
+    return str_eq(r->client_id, STR_LIT(OWN_CLIENT_CLI)) ||
+           str_eq(r->client_id, STR_LIT(OWN_CLIENT_CONSOLE));
+}
+
 bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic)
 {

@@ -35,6 +35,8 @@ bool lookup_is_by_mirror(const struct api_request *r);
 bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic);
 
+/* Whether a command or the console asks. */
+bool lookup_is_by_operator(const struct api_request *r);
 /* The barrier at which this client must stop; NULL: none. Mirrors and SQL read
  * on, because they process nothing in order. */
 const struct order_barrier *lookup_barrier(const struct api_request *r,

@@ -1,6 +1,5 @@
-/* problems_order.c - names the readers for which keep_order has stopped to
- * wait.
- */
+/* problems_order.c - names the readers for which keep_order waits too long, or
+ * has stopped waiting. */
 #include "server/health/problems.h"
 
 enum { ORDER_SHOWN_MS = 60 * 60 * 1000 };
@@ -16,8 +15,21 @@ void problems_find_lost_order(struct problems *problems)
     for (size_t at = 0; topics_next(topics, &at, &topic);) {
         const struct order_barrier *barrier = topic->barrier;
 
-        if (barrier != NULL && barrier->phase == BARRIER_EXPIRED &&
-            wall_ms - barrier->since_ms < ORDER_SHOWN_MS) {
+        if (barrier != NULL && barrier->phase == BARRIER_DRAIN &&
+            wall_ms - barrier->since_ms >=
+                MIN(barrier->wait_ms, BARRIER_WAIT_MS)) {
+            problems_add(
+                problems,
+                &(struct problem){
+                    .kind = PROBLEM_ORDER,
+                    .text = arena_printf(
+                        arena, "the change of %s is still at %s",
+                        topic->name.ptr, barrier_describe(barrier, arena).ptr),
+                    .remedy =
+                        STR_LIT("start or repair these readers; to give up "
+                                "their order, apply keep_order = false")});
+        } else if (barrier != NULL && barrier->phase == BARRIER_EXPIRED &&
+                   wall_ms - barrier->since_ms < ORDER_SHOWN_MS) {
             problems_add(
                 problems,
                 &(struct problem){

@@ -133,6 +133,9 @@ repartition_drain(struct repartition *memory,
     if (survey->has_partitions && survey->awaited.count == 0) {
         return repartition_enter(BARRIER_DONE, REPARTITION_ON_COURSE);
     }
+    if (facts->is_given_up) {
+        return repartition_enter(BARRIER_EXPIRED, REPARTITION_GIVEN_UP);
+    }
     return facts->now_ms - memory->phase_ms >= limit_ms
                ? repartition_enter(BARRIER_EXPIRED, REPARTITION_NOT_READY)
                : repartition_wait(memory, facts);

@@ -66,6 +66,7 @@ struct repartition_facts {
     int64_t now_ms;                      /* monotonic */
     /* The survey that has just ended; NULL if none has. */
     const struct repartition_survey *survey;
+    bool is_given_up; /* the topic has no keep_order any more */
 };
 
 enum repartition_cause {
@@ -73,6 +74,7 @@ enum repartition_cause {
     REPARTITION_ABANDONED,      /* no broker is applying */
     REPARTITION_READER_STOPPED, /* see survey->stopped */
     REPARTITION_NOT_READY,      /* the time is over; the survey says why */
+    REPARTITION_GIVEN_UP,       /* during the drain */
     REPARTITION_NEW_LEADER,
     REPARTITION_NEW_CONTROLLER,
     REPARTITION_NO_SWITCH, /* the apply has not used the pause */

@@ -59,11 +59,10 @@ static void inspect_run(struct call *call)
 }
 
 /* Where the reader is, as SQL's `lag` sees it; INT64_MAX: it does not count.
- * first_end: a group without an offset has to read only the records after it.
- */
+ * unread: a group without an offset has to read the records from there on. */
 static int64_t inspect_position(const struct repartition_inspection *look,
                                 const struct topic_reader *reader,
-                                int32_t partition, int64_t first_end)
+                                int32_t partition, int64_t unread)
 {
     const struct repartitions_options *options = &look->all->options;
     const struct state *state = controller_state(options->controller);
@@ -75,13 +74,13 @@ static int64_t inspect_position(const struct repartition_inspection *look,
     }
     if (position == INT64_MAX &&
         groups_find(&state->groups, group_id) != NULL) {
-        position = first_end;
+        position = unread;
     }
     return MAX(position,
                lag_view_position(
                    options->controller, options->replicas,
                    &(struct lag_view_place){group_id, reader->place.topic_id,
-                                            partition, first_end}));
+                                            partition, unread}));
 }
 
 /* After its last member has left, only a consumer that chooses its own
@@ -114,7 +113,7 @@ static bool inspect_is_stopped(const struct state *state,
 }
 
 /* A reader that runs must reach the first ends, and later the barrier. A
- * stopped one must have no lag at all. */
+ * stopped one must have no lag at all, also where it has no offset. */
 static bool inspect_is_behind(const struct repartition_inspection *look,
                               const struct topic_reader *reader,
                               bool is_stopped)
@@ -134,7 +133,8 @@ static bool inspect_is_behind(const struct repartition_inspection *look,
         int64_t goal = MIN(p->end, drains ? barrier_end(barrier->ends, p->index)
                                    : is_stopped ? p->end
                                                 : first_end);
-        int64_t position = inspect_position(look, reader, p->index, first_end);
+        int64_t position = inspect_position(look, reader, p->index,
+                                            is_stopped ? 0 : first_end);
 
         if (position < goal &&
             (replica == NULL || MAX(position, replica_start_offset(replica)) <

@@ -69,6 +69,8 @@ static struct str lead_explain(const struct lead *lead,
         return STR_LIT("its apply has ended");
     case REPARTITION_READER_STOPPED:
         return STR_LIT(REPARTITION_STOPPED);
+    case REPARTITION_GIVEN_UP:
+        return STR_LIT(REPARTITION_TURNED_OFF);
     case REPARTITION_NEW_LEADER:
         return STR_LIT("a partition got another leader during the pause");
     case REPARTITION_NEW_CONTROLLER:
@@ -174,7 +176,8 @@ static void lead_decide(struct lead *lead,
         &(struct repartition_facts){.barrier = topic->barrier,
                                     .epochs = topic_sum_epochs(topic),
                                     .now_ms = env_now_ms(all->env),
-                                    .survey = survey});
+                                    .survey = survey,
+                                    .is_given_up = !topic_keeps_order(topic)});
     if (survey != NULL && decision.notes_first_ends) {
         mem_free((void *)(uintptr_t)lead->first_ends.items);
         lead->first_ends = (struct barrier_ends){

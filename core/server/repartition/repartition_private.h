@@ -7,7 +7,8 @@
 #include "server/repartition/repartition_core.h"
 #include "wire/control.h"
 
-#define REPARTITION_STOPPED "a reader has lag and is not running"
+#define REPARTITION_STOPPED    "a reader has lag and is not running"
+#define REPARTITION_TURNED_OFF "keep_order was turned off"
 
 struct repartitions {
     struct repartitions_options options;

@@ -97,6 +97,10 @@ static struct str ordered_explain_expiry(const struct order_barrier *barrier,
     const char *time =
         units_duration_readable(arena, 2 * (int64_t)barrier->wait_ms);
 
+    if (str_eq(barrier->problem, STR_LIT(REPARTITION_TURNED_OFF))) {
+        return STR_LIT("the change is made, but " REPARTITION_TURNED_OFF
+                       ", so readers may get some keys out of order");
+    }
     if (barrier->awaited.count == 0) {
         return arena_printf(arena,
                             "the change is made, but readers may get some keys "

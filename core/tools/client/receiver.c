@@ -306,7 +306,8 @@ static void receiver_note_held(struct receiver *receiver,
         receiver->told_held = true;
         fprintf(stderr,
                 "tidemark: \"%.*s-%" PRId32 "\" waits at offset %" PRId64
-                " for an open transaction; see `tidemark transaction list`\n",
+                " for an open transaction; see `tidemark transaction list`, or "
+                "for keep_order `tidemark topic describe`\n",
                 STR_ARG(receiver->topic), part->index, part->position);
     }
 }

@@ -85,6 +85,11 @@ static void apply_show_barrier(struct apply_batch *batch,
             if (isatty(STDERR_FILENO)) {
                 streams_clear_line();
             }
+            if (isatty(STDERR_FILENO) && map_count(&batch->progress) == 0) {
+                fputs("Ctrl-C cancels a change before its step 3. A later one "
+                      "goes on: see `tidemark topic describe`.\n",
+                      stderr);
+            }
             fprintf(stderr, "%.*s: %s\n", STR_ARG(topic), text.ptr);
             mem_free(map_put(&batch->progress, topic, str_dup(text)));
         }

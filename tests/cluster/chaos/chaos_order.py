@@ -109,7 +109,8 @@ class History:
         rule = Rule(row["partitions"], json.loads(row["options"])["large"],
                     row["active_partitions"])
         known = self.rules.setdefault(row["switch"], rule)
-        assert known == rule, f"{known} became {rule} without a barrier"
+        assert (known.count, known.large) == (rule.count, rule.large), (
+            f"{known} became {rule} without a barrier")
         if row["phase"] in ENDED:
             self.outcomes[row["change"], row["log_index"]] = row["phase"]
         return rule if row["phase"] in (None, *ENDED) else None

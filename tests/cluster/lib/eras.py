@@ -31,8 +31,13 @@ class Rule:
     large: int = -1  # no customer
     active: int | None = None
 
+    @property
+    def count(self):
+        """The partitions that the plugin chooses from."""
+        return self.active or self.partitions
+
     def home(self, customer):
-        count = self.active or self.partitions
+        count = self.count
         if self.large < 0:
             return customer % count
         return count - 1 if customer == self.large else customer % (count - 1)

@@ -115,6 +115,12 @@ def test_a_compacted_topic_cannot_move_keys_in_order(served, topic):
     assert "old and deleted values of moved keys would stay" in said
     assert "to keep each key's order" not in said
 
+    t.write("partitioner = 'crc32', keep_order = true", 4)
+    served.run("apply", "--yes")
+    served.run("topic", "alter", topic, "--config", "cleanup.policy=compact")
+    assert refusal in " ".join(served.run(
+        "plugin", "rollback", "crc32", "--topic", topic, "--yes", code=1))
+
 
 def test_the_first_partitioner_needs_its_own_apply(served, topic):
     t = Topic(served, topic, "")
@@ -126,8 +132,8 @@ def test_the_first_partitioner_needs_its_own_apply(served, topic):
 
 def test_the_warning_about_moved_keys_names_the_key(served, topic):
     t = Topic(served, topic, "")
-    assert ("to keep each key's order, first apply the partitioner murmur2 or "
-            "crc32, then this change with keep_order = true") in t.plan("", 8)
+    assert ("crc32 for librdkafka), then this change with keep_order = true"
+            ) in t.plan("", 8)
     t.write("partitioner = 'murmur2'", 4)
     served.run("apply", "--yes")
     assert ("would go to another partition; to keep each key's order, set "

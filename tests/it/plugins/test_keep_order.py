@@ -1,9 +1,12 @@
 """`keep_order`: a change of the partitioning waits for the topic's readers."""
 import contextlib
 import json
+import select
 import signal
 import sqlite3
+import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import confluent_kafka
 import pytest
@@ -11,7 +14,7 @@ import pytest
 import calls
 import share
 import txn
-from clients import Member
+from clients import PROGRAM, Member
 from launcher import Broker
 from mirrors import Site, setting, starter
 from ordering import (FIXED, Applying, Load, Reader, barrier, declare, disorder,
@@ -93,7 +96,8 @@ def test_consumers_stop_at_the_barrier_until_all_readers_reach_it(site, raw,
     views = f'views = {{ ["{view}"] = {{ from = "{topic}" }} }}'
     site.apply(fixed(topic, 0) + views)
     reader = Reader(raw, topic, topic)
-    with enter_drain(site, raw, topic, reader, fixed(topic, 1) + views) as change:
+    with ThreadPoolExecutor() as pool, enter_drain(
+            site, raw, topic, reader, fixed(topic, 1) + views) as change:
         for name in topic, view:
             for level in 0, 1:
                 assert seen(raw, name, 0, level) == [0, 1, 2]
@@ -103,7 +107,9 @@ def test_consumers_stop_at_the_barrier_until_all_readers_reach_it(site, raw,
         answer = raw.call("ListOffsets", 1, ReplicaId=-1, Topics=[{
             "Name": topic, "Partitions": [{"PartitionIndex": 1, "Timestamp": -1}]}])
         assert answer["Topics"][0]["Partitions"][0]["Offset"] == 0
-        assert len(site.rows("consume", topic, "--to", "end")) == 3
+        assert [row["lag"] for row in site.rows("group", "list")
+                if topic in row.values()] == [3]
+        copy_all = pool.submit(site.rows, "consume", topic, "--to", "end")
 
         assert len(site.rows("sql", "select value from records where "
                              f"topic = '{topic}'")) == 4
@@ -119,6 +125,7 @@ def test_consumers_stop_at_the_barrier_until_all_readers_reach_it(site, raw,
             answer = parked.receive("Fetch", 11)
         assert calls.offsets(answer["Responses"][0]["Partitions"][0]) == [0]
         assert f'rehearse; waits for group "{topic}"' in change.end()
+    assert len(copy_all.result()) == 4
     assert barrier(site, topic, "done")["tries"] == 1
     row, = site.rows("sql", "select new_value from topic_history where "
                      f"topic = '{topic}' and name = 'barrier'")
@@ -183,6 +190,55 @@ def test_a_stopped_reader_ends_the_change_only_if_it_has_lag(site, raw, topic):
     with applying(site, fixed(topic, 0), "--wait", "1h") as change:
         assert f'unread records of the stopped group "{topic}"' in change.end(1)
     assert rule(site, topic) == 1
+
+
+def test_a_stopped_reader_has_lag_where_it_never_committed(site, raw, topic):
+    site.apply(fixed(topic, 1))
+    put(raw, topic)
+    reader = Reader(raw, topic, topic)
+    reader.commit(0)
+    reader.leave()
+    with applying(site, fixed(topic, 0)) as change:
+        assert f'unread records of the stopped group "{topic}"' in change.end(1)
+
+
+def test_a_paused_pipeline_is_ignored_by_its_name(own):
+    rest = ('topics.out = {} '
+            'pipelines = { p = { from = "t", to = "out", paused = true } }')
+    own.apply(fixed("t", 0) + rest)
+    own.send("t", "v")
+    with applying(own, fixed("t", 1) + rest) as change:
+        assert 'the stopped pipeline "p"' in change.end(1)
+    own.run("apply", "--yes", "--ignore-group", "p")
+
+
+def test_doctor_names_a_long_drain_and_false_ends_it(own):
+    own.apply(fixed("t", 0))
+    with own.connect() as raw, enter_drain(
+            own, raw, "t", Reader(raw, "g", "t"), fixed("t", 1),
+            "--wait", "20s") as change:
+        until(lambda: 'consumers wait for group "g"' in " ".join(
+            subprocess.run([PROGRAM, "doctor", "--data", own.data], text=True,
+                           capture_output=True, check=False).stdout.split()),
+              pause=0.5)
+        own.apply(fixed("t", 1).replace("= true", "= false"))
+        assert "keep_order was turned off" in change.end(code=1)
+        assert seen(raw, "t", 1) == [0]
+
+
+def test_a_slow_reader_delays_no_other_topic_with_its_plugin(own):
+    def both(to):
+        return fixed("a", to) + "topics.b = topics.a"
+
+    own.apply(both(0))
+    with own.connect() as raw:
+        put(raw, "a")
+        reader = Reader(raw, "g", "a")
+        reader.commit(0)
+        with applying(own, both(1)) as change:
+            barrier(own, "b", "done")
+            reader.commit(1)
+            change.end()
 
 
 def test_a_partition_without_a_commit_counts_once_it_gets_a_record(site, raw,
@@ -266,7 +322,7 @@ def test_a_rollback_waits_too_and_false_skips_all_steps(site, raw, topic):
                   "--topic", topic) as change:
         barrier(site, topic, "rehearse", [topic])
         reader.commit(0, 1)
-        change.end()
+        assert f'order, and waits for group "{topic}"' in change.end()
     assert rule(site, topic) == 0
     put(raw, topic)
     site.apply(fixed(topic, 1).replace("= true", "= false"))
@@ -329,9 +385,8 @@ def test_a_barrier_outlives_its_broker_and_its_apply(own, end):
 def test_a_pause_holds_all_clients_and_always_ends(own, end):
     """A batch that takes its script minutes keeps one lane busy."""
     def pause():
-        return own.rows("sql", "select log_index, (select high_watermark from "
-                        "partitions where topic = 't' and partition = 1) as hw "
-                        "from barriers where phase = 'pause'")
+        return own.rows("sql",
+                        "select log_index from barriers where phase = 'pause'")
 
     def try_within_a_pause():
         if not (before := pause()):
@@ -339,10 +394,11 @@ def test_a_pause_holds_all_clients_and_always_ends(own, end):
         with own.connect() as late:
             late.send("Produce", 9, **calls.to_produce(
                 "t", batch([b"late"], key=b"quick"), partition=1))
+            is_answered = select.select([late.socket], [], [], 0.4)[0]
             records, after = seen(raw, "t", 1), pause()
-        if [row["log_index"] for row in after] != [before[0]["log_index"]]:
+        if after != before:
             return False
-        assert records == [] and after == before
+        assert records == [] and not is_answered
         return True
 
     (own.path / "plugins" / "slow.lua").write_text(SLOW)
