@@ -282,7 +282,7 @@ static int32_t led_epoch(int broker, int partition)
 
 static struct uuid topic_id(char letter)
 {
-    struct uuid id;
+    struct uuid id = {0};
 
     memset(id.bytes, letter, sizeof(id.bytes));
     return id;

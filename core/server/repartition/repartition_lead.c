@@ -179,12 +179,11 @@ static void lead_decide(struct lead *lead,
                                     .survey = survey,
                                     .is_given_up = !topic_keeps_order(topic)});
     if (survey != NULL && decision.notes_first_ends) {
+        const void *ends = mem_dup(
+            survey->ends.items, (size_t)survey->ends.count * sizeof(int64_t));
+
         mem_free((void *)(uintptr_t)lead->first_ends.items);
-        lead->first_ends = (struct barrier_ends){
-            (const int64_t *)(void *)mem_dup(survey->ends.items,
-                                             (size_t)survey->ends.count *
-                                                 sizeof(int64_t)),
-            survey->ends.count};
+        lead->first_ends = (struct barrier_ends){ends, survey->ends.count};
     }
     if (decision.proposes) {
         lead_propose(lead, topic->barrier, decision, survey);

@@ -128,7 +128,8 @@ def test_a_kill_at_any_step_leaves_one_rule_and_no_pause(new_cluster):
         [(before,)] = node.sql("select partitions from topics "
                                "where name = ?", TOPIC)
         arm.touch()
-        with applying(cluster, node, fixed(TOPIC, before, before + 1)) as change:
+        grown = fixed(TOPIC, before, before + 1)
+        with applying(cluster, node, grown) as change:
             change.end(code=None)
         node.kill()
         arm.unlink()

@@ -98,7 +98,8 @@ class Load:
         self.ended = threading.Event()
         self.producer = confluent_kafka.Producer({
             "bootstrap.servers": bootstrap, "enable.idempotence": True,
-            "on_delivery": lambda error, _: error and self.errors.append(error)})
+            "on_delivery":
+                lambda error, _: error and self.errors.append(error)})
         self.thread = threading.Thread(target=self.run, args=(topic, keys))
         self.thread.start()
 

@@ -90,7 +90,8 @@ class Reader:
         told = f"$ {command}\n{done.stdout}{done.stderr}"
         code = re.search(r"# exits with (\d)", command)
         assert done.returncode == (int(code[1]) if code else 0), told
-        assert re.fullmatch(r"(note: created topic .*\n)?(\S+ step \d of 4.*\n)*"
+        assert re.fullmatch(r"(note: created topic .*\n)?"
+                            r"(\S+ step \d of 4.*\n)*"
                             f"({self.warning})?", done.stderr), told
         pattern = ".*".join(map(re.escape, shown.split("...")))
         assert re.search(pattern, done.stdout, re.S), told

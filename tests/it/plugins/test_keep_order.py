@@ -105,7 +105,8 @@ def test_consumers_stop_at_the_barrier_until_all_readers_reach_it(site, raw,
         part = calls.fetch(raw, topic, partition=1)
         assert (part["LastStableOffset"], part["HighWatermark"]) == (0, 1)
         answer = raw.call("ListOffsets", 1, ReplicaId=-1, Topics=[{
-            "Name": topic, "Partitions": [{"PartitionIndex": 1, "Timestamp": -1}]}])
+            "Name": topic,
+            "Partitions": [{"PartitionIndex": 1, "Timestamp": -1}]}])
         assert answer["Topics"][0]["Partitions"][0]["Offset"] == 0
         assert [row["lag"] for row in site.rows("group", "list")
                 if topic in row.values()] == [3]
@@ -164,7 +165,7 @@ def test_a_dead_reader_holds_the_others_up_for_twice_the_wait(own):
         own.run("doctor", code=1).split())
 
 
-def test_a_slow_reader_cancels_the_change_unless_it_is_ignored(site, raw, topic):
+def test_a_slow_reader_cancels_the_change_unless_ignored(site, raw, topic):
     site.apply(fixed(topic, 0))
     put(raw, topic)
     Reader(raw, topic, topic).commit(0)
@@ -334,8 +335,10 @@ def test_other_paths_cannot_change_the_partitioning(own):
     with own.connect() as raw:
         for only_checks in True, False:
             result, = raw.call(
-                "CreatePartitions", 2, TimeoutMs=10000, ValidateOnly=only_checks,
-                Topics=[{"Name": "t", "Count": 3, "Assignments": None}])["Results"]
+                "CreatePartitions", 2, TimeoutMs=10000,
+                ValidateOnly=only_checks,
+                Topics=[{"Name": "t", "Count": 3, "Assignments": None}],
+            )["Results"]
             assert result["ErrorCode"] == POLICY_VIOLATION
             assert "`tidemark apply`" in result["ErrorMessage"]
     own.reload(fixed("t", 1, more="serializers = { 'upper' }"))
@@ -509,7 +512,8 @@ def test_a_default_consumer_and_a_pipeline_keep_order_through_all_changes(site,
 
     def change(*args, **more):
         site.apply(declare(topic, *args, **more) + f'topics["{out}"] = {{}} '
-                   f'pipelines = {{ p = {{ from = "{topic}", to = "{out}" }} }}')
+                   f'pipelines = {{ p = {{ from = "{topic}", '
+                   f'to = "{out}" }} }}')
 
     def consume():
         while not ended.is_set():
