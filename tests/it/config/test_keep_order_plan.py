@@ -126,7 +126,9 @@ def test_the_first_partitioner_needs_its_own_apply(served, topic):
     t = Topic(served, topic, "")
     assert ORDERED not in t.plan(KEEP)
     t.add_reader(topic)
-    assert 'first apply only partitioner = "murmur2"' in t.plan(KEEP, code=1)
+    said = t.plan(KEEP, code=1)
+    assert "first apply only the rule that has placed its records" in said
+    assert 'partitioner = "murmur2"' in said
     assert "1 partitioner changed" in served.hang_up("config.lua again")
 
 

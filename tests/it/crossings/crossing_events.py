@@ -20,8 +20,8 @@ def restore(world):
 
 
 def promote(world):
-    """A planned failover. The standby gets its views first, as the manual
-    says, and the rest of the config afterwards."""
+    """A planned failover. The standby gets its views and keep_order first, as
+    the manual says, and the rest of the config afterwards."""
     old = world.main
     new = world.start("standby", setting(old.bootstrap))
     world.each(lambda case: until(
@@ -29,7 +29,7 @@ def promote(world):
     new.declare("".join(
         line for case in world.cases
         for line in case.topic.declare().splitlines(keepends=True)
-        if line.startswith("views")))
+        if line.startswith("views") or "keep_order" in line))
 
     def is_promoted():
         done = new.attempt("mirror", "promote", "old", "--yes")
