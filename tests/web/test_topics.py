@@ -89,7 +89,11 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
 
     go(page, route("topics", topic, tab="partitions"))
     expect(row(page, "healthy")).to_have_count(1)
-    submit(act(page, "Add partitions"))
+    dialog = act(page, "Add partitions")
+    dialog.locator("button[type=submit]").click()
+    expect(dialog.get_by_role("alert")).to_contain_text(HTML)
+    dialog.get_by_role("checkbox").check()
+    submit(dialog)
     expect(row(page, "healthy")).to_have_count(2)
 
     go(page, route("topics", topic, tab="configs"))
@@ -234,7 +238,8 @@ def test_a_change_with_a_warning_needs_consent(broker, raw, console):
 
     act(page, "Add partitions")
     page.keyboard.type("4\n\n")
-    expect(alert).to_contain_text("would go to another partition")
+    expect(alert).to_contain_text(["would go to another partition",
+                                   "could skip the first records"])
     expect(save).to_be_disabled()
     consent.check()
     submit(dialog)

@@ -97,7 +97,7 @@ def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
     wait_tuples(broker.dir(), "select group_id, topic, partition, offset, lag"
                 " from lag order by 1, 3", ("assigns", "t", 0, 4, 6),
                 ("stopped", "t", 0, 4, 6), ("stopped", "t", 1, None, 10),
-                ("stopped", "t", 2, None, 10))
+                ("stopped", "t", 2, 0, 10))
     assert cli.run("sql", "select * from lag", "--csv").count("\n") == 5
     metrics = Pages(broker).metrics()
     assert [value(metrics, "group_lag_records", group=group, topic="t")
@@ -109,8 +109,9 @@ def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
     query = "select group_id, topic, partition, {} as offset from lag"
     assert "add `where offset is not null`" in groups.run(
         "reset", "--from-sql", query.format("null"), "--dry-run", code=1)
-    assert groups.change("reset", "--from-sql", query.format("offset - 1")) == {
-        ("assigns", 0): (4, 3), ("stopped", 0): (4, 3)}
+    earlier = query.format("max(offset - 1, 0)")
+    assert groups.change("reset", "--from-sql", earlier) == {
+        ("assigns", 0): (4, 3), ("stopped", 0): (4, 3), ("stopped", 2): (0, 0)}
 
 
 def test_commands_and_sql_tell_when_lag_counts_markers(start_broker):
