@@ -135,9 +135,9 @@ static void plan_check_first(struct plan_work *work, const struct topic *topic,
         item->is_early = false;
         item->why = STR_LIT(
             "keep_order cannot keep the order while the topic gets its first "
-            "live partitioner: first apply only the rule that has placed its "
-            "records, without keep_order, and then this change; Java's clients "
-            "use partitioner = \"murmur2\", and librdkafka \"crc32\"");
+            "live partitioner: first apply only the partitioner that moves no "
+            "key (partitioner = \"murmur2\" for Java's clients, \"crc32\" for "
+            "librdkafka), without keep_order, and then this change");
     }
 }
 

@@ -20,8 +20,8 @@ def restore(world):
 
 
 def promote(world):
-    """A planned failover. The standby gets its views and keep_order first, as
-    the manual says, and the rest of the config afterwards."""
+    """A planned failover. The standby needs its views and its topics with
+    keep_order before the promotion. It gets the other config afterwards."""
     old = world.main
     new = world.start("standby", setting(old.bootstrap))
     world.each(lambda case: until(
