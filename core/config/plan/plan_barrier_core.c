@@ -135,9 +135,10 @@ static void plan_check_first(struct plan_work *work, const struct topic *topic,
         item->is_early = false;
         item->why = STR_LIT(
             "keep_order cannot keep the order while the topic gets its first "
-            "live partitioner: first apply only the partitioner that moves no "
-            "key (partitioner = \"murmur2\" for Java's clients, \"crc32\" for "
-            "librdkafka), without keep_order, and then this change");
+            "live partitioner: without keep_order and without new partitions, "
+            "first apply only the partitioner that moves no key (partitioner "
+            "= \"murmur2\" for Java's clients, \"crc32\" for librdkafka), and "
+            "then this change");
     }
 }
 

@@ -458,9 +458,9 @@ static const char *usage_advise_order(const struct look_topic *used)
     }
     if (!topic_has_partitioner(topic) ||
         topic->partitioner->mode != ATTACHMENT_LIVE) {
-        return "first apply the partitioner that moves no key (murmur2 for "
-               "Java's clients, crc32 for librdkafka), then this change "
-               "with keep_order = true";
+        return "add no partitions yet: first apply the partitioner that moves "
+               "no key (murmur2 for Java's clients, crc32 for librdkafka), "
+               "then this change with keep_order = true";
     }
     return wanted == NULL || str_eq(wanted->words.mode, STR_LIT("live"))
                ? "set keep_order = true"

@@ -127,7 +127,8 @@ def test_the_first_partitioner_needs_its_own_apply(served, topic):
     assert ORDERED not in t.plan(KEEP)
     t.add_reader(topic)
     said = t.plan(KEEP, code=1)
-    assert "first apply only the partitioner that moves no key" in said
+    assert ("without new partitions, first apply only the partitioner that "
+            "moves no key") in said
     assert 'partitioner = "murmur2"' in said
     assert "1 partitioner changed" in served.hang_up("config.lua again")
 

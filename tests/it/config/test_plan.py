@@ -115,7 +115,8 @@ def test_partitions_are_added_with_a_warning_and_never_removed(cluster):
         assert moves == (
             "^ topic a partitions  warning: 47 % of the last 100 "
             "records with a key would go to another partition; to keep each "
-            "key's order, first apply the partitioner that moves no key "
+            "key's order, add no partitions yet: "
+            "first apply the partitioner that moves no key "
             "(murmur2 for Java's clients, crc32 for librdkafka), then "
             "this change with keep_order = true")
         assert refused.startswith("! topic b partitions  3 -> 2: Kafka cannot "

@@ -91,6 +91,7 @@ def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
         assert commit(raw, "stopped", "t", 4, **member) == 0
         leave(raw, "stopped", member)
         assert commit(raw, "assigns", "t", 4) == 0
+        # The stopped group gets the offset 0 in the new partition.
         cli.run("topic", "alter", "t", "--partitions", "3", "--yes")
         for partition in range(3):
             append(raw, "t", batch([b"x"] * 10), partition=partition)
