@@ -96,6 +96,18 @@ def consume(bootstrap, topic, count, options):
     consumer.close()
 
 
+def poll_group(consumer):
+    """If a poll times out during a rejoin that new metadata has caused, version
+    3 forgets that rejoin and stops its heartbeats, with any broker."""
+    try:
+        polled = consumer.poll(timeout_ms=100)
+    except kafka.errors.KafkaConnectionError:
+        polled = {}  # a broker has stopped; the next poll connects again
+    if consumer._coordinator.rejoining:
+        consumer._coordinator.request_rejoin()
+    return polled
+
+
 def group(bootstrap, topic, group, options):
     consumer = subscribed(
         bootstrap, topic, group_id=group, enable_auto_commit=False,
@@ -107,7 +119,7 @@ def group(bootstrap, topic, group, options):
             "instance": ("group_instance_id", str)}))
     state = lines.Group(options)
     while not state.ended:
-        polled = consumer.poll(timeout_ms=100)
+        polled = poll_group(consumer)
         if consumer.assignment() or state.shown:
             state.assigned(p.partition for p in consumer.assignment())
         for tp, messages in polled.items():
