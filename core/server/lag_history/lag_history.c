@@ -16,7 +16,7 @@
 #include "base/trace.h"
 #include "cluster/controller/controller.h"
 #include "coordinator/group/member_walk.h"
-#include "io/loop/child.h"
+#include "io/loop/child_run.h"
 #include "server/metrics/activity.h"
 
 #include <stdlib.h>
@@ -39,8 +39,7 @@ struct lag_rebalances {
 
 struct lag_round {
     struct arena arena;
-    struct child *child; /* NULL: none runs */
-    struct writer output;
+    struct child_run child;
     struct work work;
     struct lag_db_update update;
     struct lag_rebalances rebalances;
@@ -304,36 +303,15 @@ static void lag_start_write(struct lag_history *history)
 
 /* ---- the child ---- */
 
-static void lag_child_started(void *arg)
+/* The child keeps to LAG_SAMPLE_BYTES_MAX. After exit code 1, the output is the
+ * reason. */
+static void lag_child_ended(struct child_run *child, struct str output,
+                            const char *failure)
 {
-    child_read(((struct lag_history *)arg)->round.child);
-}
-
-static void lag_child_connected(void *arg, int socket)
-{
-    const struct lag_history *history = arg;
-
-    history->options.serve(history->options.arg, socket);
-}
-
-/* The child keeps to LAG_SAMPLE_BYTES_MAX. */
-static void lag_child_output(void *arg, struct str bytes)
-{
-    struct lag_round *round = &((struct lag_history *)arg)->round;
-
-    writer_raw(&round->output, bytes.ptr, bytes.len);
-    child_read(round->child);
-}
-
-/* After exit code 1, the output is the reason. */
-static void lag_child_ended(void *arg, const char *failure)
-{
-    struct lag_history *history = arg;
+    struct lag_history *history =
+        container_of(child, struct lag_history, round.child);
     struct lag_round *round = &history->round;
-    struct str output = writer_output(&round->output);
 
-    round->child = NULL;
-    env_timer_stop(history->env, &history->timer);
     if (failure == NULL) {
         round->update.sample = output;
     } else if (strcmp(failure, "exit code 1") == 0 && output.len > 0) {
@@ -346,29 +324,23 @@ static void lag_child_ended(void *arg, const char *failure)
     lag_start_write(history);
 }
 
-static void lag_kill_child(struct env_timer *timer)
-{
-    child_kill(container_of(timer, struct lag_history, timer)->round.child);
-}
-
 static void lag_start_child(struct lag_history *history)
 {
-    static const char *const argv[] = {"tidemark", LAG_HISTORY_ARGUMENT, NULL};
+    const struct lag_history_options *options = &history->options;
     struct lag_round *round = &history->round;
 
-    history->timer.fire = lag_kill_child;
-    env_timer_set(history->env, &history->timer, LAG_CHILD_MS);
-    round->child = child_start(&(struct child_options){
-        .loop = controller_loop(history->options.controller),
-        .argv = argv,
-        .input = JSON_PRINT(
-            &round->arena,
-            JSON_BYTES("data_folder", str_of(history->options.data_folder))),
-        .started = lag_child_started,
-        .connected = lag_child_connected,
-        .output = lag_child_output,
-        .ended = lag_child_ended,
-        .arg = history});
+    round->child = (struct child_run){
+        .loop = controller_loop(options->controller),
+        .argument = LAG_HISTORY_ARGUMENT,
+        .input =
+            JSON_PRINT(&round->arena,
+                       JSON_BYTES("data_folder", str_of(options->data_folder))),
+        .arena = &round->arena,
+        .timeout_ms = LAG_CHILD_MS,
+        .serve = options->serve,
+        .serve_arg = options->arg,
+        .done = lag_child_ended};
+    child_run_start(&round->child);
 }
 
 /* Without groups the sample is empty, unless this broker's metadata is old. */
@@ -382,14 +354,16 @@ static void lag_begin_round(struct env_timer *timer)
     history->quiet_rounds =
         MIN(history->quiet_rounds + 1, (int)LAG_QUIET_TO_SLEEP);
     lag_await_activity(history);
-    writer_init(&round->output, &round->arena, 4096);
     if (history->had_groups) {
         lag_start_child(history);
         return;
     }
     if (controller_may_lead(history->options.controller)) {
-        writer_varlong(&round->output, env_wall_ms(history->env));
-        round->update.sample = writer_output(&round->output);
+        struct writer sample;
+
+        writer_init(&sample, &round->arena, 16);
+        writer_varlong(&sample, env_wall_ms(history->env));
+        round->update.sample = writer_output(&sample);
     }
     lag_start_write(history);
 }
@@ -485,9 +459,7 @@ void lag_history_stop(struct lag_history *history)
     history->last_rebalances = lag_copy_rebalances(history);
     list_remove(&history->waiter.node);
     env_timer_stop(history->env, &history->timer);
-    if (history->round.child != NULL) {
-        child_kill(history->round.child);
-    } else if (!history->has_round) {
+    if (!child_run_kill(&history->round.child) && !history->has_round) {
         lag_start_write(history);
     }
 }
