@@ -6,9 +6,9 @@
 #include "base/jsonwrite.h"
 #include "base/text.h"
 #include "server/admin/admin_protocol.h"
+#include "server/admin/sql_warning.h"
 
-#define SQL_CALL_BODY  "{\"text\":\"body\",\"base64\":\""
-#define SQL_CALL_ALLOW "; add warnings=allow to the URL to get the rows anyway"
+#define SQL_CALL_BODY "{\"text\":\"body\",\"base64\":\""
 
 enum sql_option {
     OPTION_QUERY,
@@ -88,6 +88,28 @@ static enum err sql_call_read_option(struct str item, struct arena *arena,
                    (int)MIN(name.len, (size_t)100), name.ptr);
 }
 
+/* list: "allow", or kinds with commas between them; null: none. */
+static enum err sql_call_read_kinds(struct str list, unsigned *accepted,
+                                    struct why *why)
+{
+    enum sql_warning kind;
+
+    if (str_eq(list, STR_LIT("allow"))) {
+        *accepted = ~0U;
+        return ERR_NONE;
+    }
+    while (list.len > 0) {
+        if (!sql_warning_find(http_list_next(&list, ','), &kind)) {
+            return why_set(why, ERR_INVALID,
+                           "warnings must be allow, or a list of the kinds "
+                           "query, rights, leader, gap and stale, such as "
+                           "warnings=gap,leader");
+        }
+        *accepted |= 1U << kind;
+    }
+    return ERR_NONE;
+}
+
 static enum err sql_call_read_url(struct str rest, struct arena *arena,
                                   struct sql_asked *out, struct why *why)
 {
@@ -104,17 +126,14 @@ static enum err sql_call_read_url(struct str rest, struct arena *arena,
     *out = (struct sql_asked){
         .query = values[OPTION_QUERY],
         .params = values[OPTION_PARAMS],
-        .is_csv = str_eq(values[OPTION_FORMAT], STR_LIT("csv")),
-        .allows_warnings = str_eq(values[OPTION_WARNINGS], STR_LIT("allow"))};
+        .is_csv = str_eq(values[OPTION_FORMAT], STR_LIT("csv"))};
     if (!err && !out->is_csv && !str_is_null(values[OPTION_FORMAT]) &&
         !str_eq(values[OPTION_FORMAT], STR_LIT("json"))) {
         return why_set(why, ERR_INVALID, "format must be json or csv");
     }
-    if (!err && !out->allows_warnings &&
-        !str_is_null(values[OPTION_WARNINGS])) {
-        return why_set(why, ERR_INVALID, "warnings must be allow, or left out");
-    }
-    return err;
+    return err ? err
+               : sql_call_read_kinds(values[OPTION_WARNINGS], &out->accepted,
+                                     why);
 }
 
 /* A browser remembers HTTP Basic, and adds it to the requests of any page. Only
@@ -181,25 +200,76 @@ enum err sql_call_line(const struct sql_asked *asked, struct str content,
 
 /* --- the answer --- */
 
-/* A warning may quote a record, so a header gets only its printable ASCII. */
-static int sql_call_warn(const struct sql_asked *asked, struct str warning,
-                         struct arena *arena, struct str *text)
-{
-    char *plain = arena_raw(arena, warning.len + 1);
+/* What the warnings of one line of the verb lead to; in the arena. */
+struct sql_verdict {
+    const char *fields;  /* lines for the header */
+    const char *refused; /* the texts of the warnings that may not pass */
+    unsigned needed;     /* a bit for the kind of each of those */
+};
 
-    if (!asked->allows_warnings) {
-        *text = arena_printf(arena, "warning: %.*s" SQL_CALL_ALLOW,
-                             STR_ARG(warning));
-        return 422;
+static void sql_call_judge(const struct sql_asked *asked, enum sql_warning kind,
+                           struct str warning, struct arena *arena,
+                           struct sql_verdict *verdict)
+{
+    char *plain = arena_alloc(arena, warning.len + 1);
+
+    if (!sql_warning_is_harmless(kind) && !(asked->accepted & 1U << kind)) {
+        verdict->refused =
+            arena_printf(arena, "%s%s%.*s", verdict->refused,
+                         verdict->needed ? ". Also: " : "", STR_ARG(warning))
+                .ptr;
+        verdict->needed |= 1U << kind;
+        return;
     }
+    /* A warning may quote a record, so a header gets only printable ASCII. */
     for (size_t i = 0; i < warning.len; i++) {
         uint8_t byte = (uint8_t)warning.ptr[i];
 
         plain[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '?');
     }
-    *text = arena_printf(arena, "Tidemark-Warning: %.*s\r\n",
-                         STR_ARG(str_sub(plain, warning.len)));
-    return SQL_CALL_FIELD;
+    verdict->fields =
+        arena_printf(arena,
+                     "%sTidemark-Warning: %s\r\nTidemark-Warning-Kind: %s\r\n",
+                     verdict->fields, plain, sql_warning_name(kind))
+            .ptr;
+}
+
+/* row: with "warnings" or "stale". */
+static int sql_call_warn(const struct sql_asked *asked,
+                         const struct jsontree *row, struct arena *arena,
+                         struct str *text)
+{
+    struct sql_verdict verdict = {"", "", 0};
+    struct str kinds = STR_LIT("");
+
+    if (str_eq(row->first->name, STR_LIT("stale"))) {
+        sql_call_judge(
+            asked, SQL_WARNING_STALE,
+            STR_LIT("the tables may be out of date; " ADMIN_NO_CONTROLLER),
+            arena, &verdict);
+    }
+    for (const struct jsontree *at = jsontree_member(row, "warnings")->first;
+         at != NULL; at = at->next) {
+        enum sql_warning kind = SQL_WARNING_QUERY;
+
+        (void)sql_warning_find(jsontree_member(at, "kind")->text, &kind);
+        sql_call_judge(asked, kind, jsontree_member(at, "warning")->text, arena,
+                       &verdict);
+    }
+    if (verdict.needed == 0) {
+        *text = str_of(verdict.fields);
+        return SQL_CALL_FIELD;
+    }
+    for (enum sql_warning kind = 0; kind < SQL_WARNINGS; kind++) {
+        if ((asked->accepted | verdict.needed) & 1U << kind) {
+            kinds = arena_printf(arena, "%s%s%s", kinds.ptr,
+                                 kinds.len ? "," : "", sql_warning_name(kind));
+        }
+    }
+    *text = arena_printf(
+        arena, "warning: %s; put warnings=%s in the URL to get the rows anyway",
+        verdict.refused, kinds.ptr);
+    return 422;
 }
 
 static int sql_call_take_row(const struct sql_asked *asked,
@@ -219,14 +289,9 @@ static int sql_call_take_row(const struct sql_asked *asked,
         return is_mistake && str_eq(code, str_of(err_name(ERR_INVALID))) ? 400
                                                                          : 503;
     }
-    if (str_eq(first->name, STR_LIT("warning"))) {
-        return sql_call_warn(asked, first->text, arena, text);
-    }
-    if (str_eq(first->name, STR_LIT("stale"))) {
-        return sql_call_warn(
-            asked,
-            STR_LIT("the tables may be out of date; " ADMIN_NO_CONTROLLER),
-            arena, text);
+    if (str_eq(first->name, STR_LIT("warnings")) ||
+        str_eq(first->name, STR_LIT("stale"))) {
+        return sql_call_warn(asked, row, arena, text);
     }
     return str_eq(first->name, STR_LIT("done")) ? 200 : 0;
 }

@@ -13,7 +13,7 @@ struct sql_asked {
     struct str query;  /* null: it is in the content */
     struct str params; /* JSON that the job checks; null: there are none */
     bool is_csv;
-    bool allows_warnings;
+    unsigned accepted; /* a bit for each enum sql_warning that may pass */
 };
 
 /* Checks the header, before the login. Gives 200, or the status of the refusal
@@ -28,7 +28,7 @@ MUST_USE enum err sql_call_line(const struct sql_asked *asked,
 /* Reads a line of the verb's answer, without its newline. Gives 0 if more lines
  * follow, 200 after the last one, or the status of a failure. *text: the next
  * bytes of the body, or the reason of the failure; in the arena. After
- * SQL_CALL_FIELD it is a line for the header, and more lines follow. */
+ * SQL_CALL_FIELD it has lines for the header, and more lines follow. */
 int sql_call_take(const struct sql_asked *asked, struct str line,
                   struct arena *arena, struct str *text);
 

@@ -13,8 +13,9 @@ enum { PAST_AT, PAST_TOPIC, PAST_PARTITION, PAST_OFFSET, PAST_IS_SAME };
  * and a missing row would rewind its partition to the start. */
 static struct why past_warning;
 
-static void past_warn(const char *text)
+static void past_warn(enum sql_warning kind, const char *text)
 {
+    (void)kind;
     (void)why_set(&past_warning, ERR_INVALID, "%s", text);
 }
 

@@ -96,7 +96,7 @@ enum err offset_list_query(struct offset_list *list, char *folder,
 {
     struct query own = {.list = list};
     struct sql_source source = sql_ask_source(folder);
-    struct sql_sink sink = {query_columns, query_row, &own, print_warning};
+    struct sql_sink sink = {query_columns, query_row, &own, sql_print_warning};
     struct sql_mistake mistake = {.at = SIZE_MAX};
     struct sql *sql = NULL;
     enum err err;

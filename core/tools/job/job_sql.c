@@ -3,6 +3,7 @@
 
 #include "tools/client/ask.h"
 #include "server/admin/jobs.h"
+#include "base/array.h"
 #include "base/jsonwrite.h"
 #include "base/map.h"
 #include "tools/sql/mistake.h"
@@ -175,37 +176,58 @@ static bool query_row(void *arg, const struct sql_value *values, size_t count)
     return query->rows_left-- > 0 && !query->has_long_row;
 }
 
-static void query_warn(const char *text)
+static void query_warn(enum sql_warning kind, const char *text)
 {
-    sql_remote_write_warning(query_job->rows.out, text);
+    sql_remote_write_warning(query_job->rows.out, kind, text);
     (void)job_end_row(query_job);
 }
 
 /* --- the sink for "format" --- */
 
-/* The unsent warnings are joined, because the first line with a warning can end
- * the answer. */
-static struct str query_warnings = {"", 0};
-static struct str query_sent_warnings = {"", 0};
+/* The warnings of the query so far. Each is sent once. */
+static struct {
+    struct query_warning {
+        enum sql_warning kind;
+        const char *text; /* in the job's arena */
+    } * all;
+    size_t count;
+    size_t sent_count;
+} query_warnings;
 
-static void query_gather_warning(const char *text)
+static void query_gather_warning(enum sql_warning kind, const char *text)
 {
-    if (strstr(query_sent_warnings.ptr, text) == NULL) {
-        query_warnings =
-            arena_printf(&query_job->arena, "%.*s%s%s", STR_ARG(query_warnings),
-                         query_warnings.len > 0 ? ". Also: " : "", text);
+    struct arena *arena = &query_job->arena;
+
+    for (size_t i = 0; i < query_warnings.count; i++) {
+        if (strcmp(query_warnings.all[i].text, text) == 0) {
+            return;
+        }
     }
+    *ARRAY_PUSH_LEAN(arena, query_warnings.all, query_warnings.count) =
+        (struct query_warning){kind, arena_printf(arena, "%s", text).ptr};
 }
 
 static void query_send_warnings(void)
 {
-    if (query_warnings.len > 0) {
-        query_warn(query_warnings.ptr);
-        query_sent_warnings =
-            arena_printf(&query_job->arena, "%s\n%s", query_sent_warnings.ptr,
-                         query_warnings.ptr);
-        query_warnings = STR_LIT("");
+    struct json row;
+    struct json list;
+
+    if (query_warnings.sent_count == query_warnings.count) {
+        return;
     }
+    row = JSON_BEGIN(query_job->rows.out, JSON_NONE);
+    list = jsonwrite_array(&row, "warnings");
+    while (query_warnings.sent_count < query_warnings.count) {
+        struct query_warning *at =
+            &query_warnings.all[query_warnings.sent_count++];
+
+        JSON_ADD(&list,
+                 JSON_OBJECT(NULL, JSON_WORD("warning", at->text),
+                             JSON_WORD("kind", sql_warning_name(at->kind))));
+    }
+    jsonwrite_end(&list);
+    jsonwrite_end(&row);
+    (void)job_end_row(query_job);
 }
 
 static ssize_t query_send_part(void *arg, const char *bytes, size_t count)
@@ -332,7 +354,6 @@ static enum err query_run(struct query *query, struct str text,
             jsontree_member(query->job->request, "params")->text;
 
         options.params = str_is_null(params) ? STR_LIT("{}") : params;
-        options.skips_notes = true; /* a warning fails a request of /sql */
         sink = (struct sql_sink){query_format_columns, query_format_row,
                                  &query->out, query_gather_warning};
     }

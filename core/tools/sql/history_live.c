@@ -148,7 +148,9 @@ static enum err history_begin(void *own, void *arg,
                         (scope->needed_ms > INT64_MIN &&
                          scope->needed_ms < live->first_ms - live->step_ms))) {
         time_warn(
-            live->context, TIME_IS_NOT_IN_MEMORY,
+            live->context,
+            scope->to_ms < live->first_ms ? TIME_IS_NOT_IN_MEMORY
+                                          : TIME_MEMORY_BEGINS_LATER,
             "history begins at %s, because it keeps one day and a restart "
             "empties it; lag_history has the earlier lag of groups",
             print_time(live->first_ms, time));

@@ -153,6 +153,21 @@ static void reader_explain_gap(const struct lag_reader *reader,
     }
 }
 
+/* A history that begins within the period only shortens the answer. So does one
+ * whose first sample is about to be taken. */
+static enum time_warning scan_name_gap(const struct lag_scan *scan,
+                                       const struct lag_gap *gap)
+{
+    const struct lag_reader *reader = scan->reader;
+    bool is_new = gap->last_ms == INT64_MAX && !reader->is_off &&
+                  reader->problem.ptr == NULL &&
+                  scan->scope.to_ms >= reader->context->now_ms;
+
+    return gap->first_ms > INT64_MIN                    ? TIME_HAS_GAP
+           : gap->last_ms < scan->scope.to_ms || is_new ? TIME_BEGINS_LATER
+                                                        : TIME_HAS_NO_SAMPLE;
+}
+
 /* Warns if the history begins after the earlier of two times, and of the first
  * gap between them. */
 static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
@@ -169,9 +184,7 @@ static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
                                  MAX(a_ms, b_ms), context->now_ms,
                                  LAG_GAP_SAMPLES, &gap)) {
         reader_explain_gap(scan->reader, &gap, &why);
-        time_warn(context,
-                  gap.first_ms == INT64_MIN ? TIME_BEGINS_LATER : TIME_HAS_GAP,
-                  "%s", why.text);
+        time_warn(context, scan_name_gap(scan, &gap), "%s", why.text);
         from_ms = INT64_MIN;
     }
 }
@@ -186,7 +199,6 @@ static void scan_check_empty(const struct lag_scan *scan)
     bool is_before = lag_timeline_find(timeline, &at_ms, true) != NULL;
 
     if (!scan->is_quiet && !scan->has_samples &&
-        context->warnings[TIME_BEGINS_LATER].text[0] == '\0' &&
         context->warnings[TIME_HAS_GAP].text[0] == '\0' &&
         (is_before || lag_timeline_find(timeline, &at_ms, false) != NULL)) {
         time_warn(

@@ -154,7 +154,7 @@ static int list_run(const struct args *args, const char *query,
                            .is_json = args_has(args, "json"),
                            .table.arena = args->arena};
     struct sql_sink sink = {list_take_columns, list_take_row, &list,
-                            print_warning};
+                            sql_print_warning};
     struct sql_source source;
     struct sql_options options = {.source = &source,
                                   .memory_bytes = sql_bounds_default_memory()};

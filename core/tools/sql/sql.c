@@ -11,6 +11,7 @@
 #include "base/must.h"
 #include "base/units.h"
 #include "io/loop/cluster_time.h"
+#include "tools/cli/print.h"
 #include "tools/sql/configs_live.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
@@ -440,29 +441,37 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     return ERR_NONE;
 }
 
-void sql_warn(const struct sql *sql, void (*warn)(const char *text))
+void sql_print_warning(enum sql_warning kind, const char *text)
+{
+    (void)kind;
+    print_warning(text);
+}
+
+void sql_warn(const struct sql *sql,
+              void (*warn)(enum sql_warning kind, const char *text))
 {
     struct why note;
 
     if (sql->warning.text[0] != '\0') {
-        warn(sql->warning.text);
+        warn(SQL_WARNING_QUERY, sql->warning.text);
     }
-    for (size_t i = 0; i < TIME_WARNINGS; i++) {
+    for (enum time_warning i = 0; i < TIME_WARNINGS; i++) {
         if (sql->times.warnings[i].text[0] != '\0') {
-            warn(sql->times.warnings[i].text);
+            warn(time_warning_kind(i), sql->times.warnings[i].text);
         }
     }
     if (partition_live_take_unknown_lag(sql->partitions)) {
-        warn("no leader answers for some partitions, so their lag is NULL and "
+        warn(SQL_WARNING_LEADER,
+             "no leader answers for some partitions, so their lag is NULL and "
              "sums of lag may be too low; see `tidemark cluster status`");
     }
-    if (partition_live_has_markers(sql->partitions) &&
-        !sql->options.skips_notes) {
-        warn("lag counts offsets, and transactions use some for their "
+    if (partition_live_has_markers(sql->partitions)) {
+        warn(SQL_WARNING_MARKERS,
+             "lag counts offsets, and transactions use some for their "
              "markers and aborted records, so fewer records may wait");
     }
     if (sql->filter != NULL && filter_hides_all(sql->filter, &note)) {
-        warn(note.text);
+        warn(SQL_WARNING_RIGHTS, note.text);
     }
 }
 

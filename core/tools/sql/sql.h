@@ -13,6 +13,7 @@
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
 
+#include "server/admin/sql_warning.h"
 #include "tools/sql/source.h"
 
 struct sql;
@@ -26,7 +27,6 @@ struct sql_options {
     const struct sql_viewer *viewer; /* borrowed; NULL: all rows are shown */
     /* A JSON object for params.h; borrowed. Null: parameters are NULL. */
     struct str params;
-    bool skips_notes; /* the warnings that no query can avoid */
     /* Only for a remote source. 0: the broker's limit; no limit of rows. */
     int64_t timeout_ms;
     int64_t rows_max; /* the sink gets one more, so that it can tell */
@@ -49,10 +49,12 @@ struct sql_sink {
     /* False: no more rows are wanted. */
     bool (*row)(void *arg, const struct sql_value *values, size_t count);
     void *arg;
-    /* After the rows of a query that probably does not ask what was meant, or
-     * that lacks rights: once for each kind of doubt. NULL is accepted. */
-    void (*warn)(const char *text);
+    /* After the rows of a query: once for each warning. NULL is accepted. */
+    void (*warn)(enum sql_warning kind, const char *text);
 };
+
+/* A sink's warn for commands: prints the warning to stderr. */
+void sql_print_warning(enum sql_warning kind, const char *text);
 
 /* What is wrong with a query, and where. */
 struct sql_mistake {
@@ -77,7 +79,8 @@ MUST_USE enum err sql_run(struct sql *sql, struct str text,
                           struct sql_mistake *mistake);
 
 /* Gives the warnings that the running query has so far. */
-void sql_warn(const struct sql *sql, void (*warn)(const char *text));
+void sql_warn(const struct sql *sql,
+              void (*warn)(enum sql_warning kind, const char *text));
 /* Whether a broker runs the queries, and bounds them. */
 bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's

@@ -55,9 +55,11 @@ void sql_remote_write_row(FILE *out, const struct sql_value *values,
     jsonwrite_end(&row);
 }
 
-void sql_remote_write_warning(FILE *out, const char *text)
+void sql_remote_write_warning(FILE *out, enum sql_warning kind,
+                              const char *text)
 {
-    JSON_WRITE(out, JSON_WORD("warning", text));
+    JSON_WRITE(out, JSON_WORD("warning", text),
+               JSON_WORD("kind", sql_warning_name(kind)));
 }
 
 void sql_remote_write_mistake(FILE *out, enum err err,
@@ -165,8 +167,11 @@ static void remote_take_row(void *arg, const struct jsontree *row)
     } else if (str_eq(first->name, STR_LIT("columns"))) {
         remote_take_columns(answer, first, &arena);
     } else if (str_eq(first->name, STR_LIT("warning")) && answer->sink->warn) {
+        enum sql_warning kind = SQL_WARNING_QUERY; /* from an older broker */
+
+        (void)sql_warning_find(jsontree_member(row, "kind")->text, &kind);
         answer->sink->warn(
-            arena_printf(&arena, "%.*s", STR_ARG(first->text)).ptr);
+            kind, arena_printf(&arena, "%.*s", STR_ARG(first->text)).ptr);
     } else if (str_eq(first->name, STR_LIT("mistake"))) {
         answer->mistake->at = (size_t)jsontree_number(row, "at");
         answer->err = why_set(

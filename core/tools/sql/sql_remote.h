@@ -3,7 +3,7 @@
  *   {"verb":"sql","query":"select 1, 0.5, x'ff' as b, max(at) from ..."}
  *   {"columns":["1","0.5","b","max(at)"]}
  *   {"row":[1,{"real":"0.5"},{"base64":"/w=="},1795600800000],"times":[3]}
- *   {"warning":"..."}
+ *   {"warning":"...","kind":"query"}
  *   {"mistake":"there is no column ...","at":7,"is_denied":false,
  *    "code":"INVALID"}
  *
@@ -13,7 +13,9 @@
  *
  * With "format":"json" or "csv", the request has one query, and "params" may be
  * a text with a JSON object (params.h). The formatted result then replaces
- * "columns" and "row", in parts: {"text":"body","base64":"..."}. */
+ * "columns" and "row", in parts: {"text":"body","base64":"..."}. Warnings that
+ * arise together then share a line, because one of them may end the answer:
+ * {"warnings":[{"warning":"...","kind":"query"},...]}. */
 #ifndef SQL_SQL_REMOTE_H
 #define SQL_SQL_REMOTE_H
 
@@ -30,7 +32,8 @@ MUST_USE enum err sql_remote_run(const struct sql_options *options,
 void sql_remote_write_columns(FILE *out, const struct str *names, size_t count);
 void sql_remote_write_row(FILE *out, const struct sql_value *values,
                           size_t count);
-void sql_remote_write_warning(FILE *out, const char *text);
+void sql_remote_write_warning(FILE *out, enum sql_warning kind,
+                              const char *text);
 void sql_remote_write_mistake(FILE *out, enum err err,
                               const struct sql_mistake *mistake);
 

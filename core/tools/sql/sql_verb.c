@@ -96,7 +96,7 @@ int sql_job_run(const struct sql_job *job, struct str text)
                           .csv_style = job->csv_style,
                           .rows_max = job->rows_max,
                           .width = sql_width()};
-    struct sql_sink sink = {sql_columns, sql_row, &out, print_warning};
+    struct sql_sink sink = {sql_columns, sql_row, &out, sql_print_warning};
     struct sql_mistake mistake = {.at = SIZE_MAX};
     struct sql *sql = NULL;
     enum err err = sql_open(&options, &sql, &mistake.why);

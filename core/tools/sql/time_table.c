@@ -32,6 +32,21 @@ struct time_cursor {
     bool is_done;
 };
 
+enum sql_warning time_warning_kind(enum time_warning warning)
+{
+    switch (warning) {
+    case TIME_BEGINS_LATER:
+    case TIME_MEMORY_BEGINS_LATER:
+        return SQL_WARNING_PERIOD;
+    case TIME_LAG_IS_UNKNOWN:
+        return SQL_WARNING_LEADER;
+    case TIME_PERIOD_IS_FUTURE:
+        return SQL_WARNING_QUERY;
+    default:
+        return SQL_WARNING_GAP;
+    }
+}
+
 void time_warn(struct time_context *context, enum time_warning kind,
                const char *format, ...)
 {
@@ -191,7 +206,7 @@ static int time_filter(sqlite3_vtab_cursor *it, int is_backward,
                            : MIN(table->context->earliest_ms, scope->to_ms);
     if (strpbrk(plan, ">]") != NULL && scope->from_ms < INT64_MAX &&
         scope->from_ms > table->context->now_ms + TIME_CLOCKS_DIFFER_MS) {
-        time_warn(table->context, TIME_HAS_NO_SAMPLE,
+        time_warn(table->context, TIME_PERIOD_IS_FUTURE,
                   "the asked period " TIME_IS_FUTURE);
     }
     if (!err && scope->from_ms > scope->to_ms) {

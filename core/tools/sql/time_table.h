@@ -8,6 +8,7 @@
 #ifndef SQL_TIME_TABLE_H
 #define SQL_TIME_TABLE_H
 
+#include "server/admin/sql_warning.h"
 #include "tools/sql/source.h"
 
 struct filter;
@@ -18,15 +19,19 @@ struct sqlite3_context;
 
 enum { TIME_NAMES_MAX = 3 };
 
-/* A query gives the first warning of each kind. */
+/* A query gives the first warning of each of these. */
 enum time_warning {
     TIME_BEGINS_LATER,
     TIME_HAS_GAP,
     TIME_HAS_NO_SAMPLE,
     TIME_LAG_IS_UNKNOWN,
     TIME_IS_NOT_IN_MEMORY,
+    TIME_MEMORY_BEGINS_LATER,
+    TIME_PERIOD_IS_FUTURE,
     TIME_WARNINGS,
 };
+
+enum sql_warning time_warning_kind(enum time_warning warning);
 
 enum { TIME_CLOCKS_DIFFER_MS = 60000 }; /* a later time is the future */
 

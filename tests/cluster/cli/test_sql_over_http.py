@@ -41,7 +41,9 @@ def test_each_broker_answers_for_all_or_says_why_not(new_cluster):
     first.kill()
     until("the lag of a partition is unknown", lambda: lag(asked)[0] == 422)
     assert "no leader answers" in lag(asked)[1]
-    assert lag(asked, warnings="allow") == (200, [{"lag": 4}])
+    assert lag(asked, warnings="gap,stale")[0] == 422
+    for kinds in "allow", "leader":
+        assert lag(asked, warnings=kinds) == (200, [{"lag": 4}])
     status, error = asked.site.sql(RECORDS, ANN)
     assert status == 503 and "no leader" in error
 
@@ -49,7 +51,9 @@ def test_each_broker_answers_for_all_or_says_why_not(new_cluster):
     names = "select name from topics"
     until("the tables are stale", lambda: asked.site.sql(names, ANN)[0] == 422)
     assert "out of date" in asked.site.sql(names, ANN)[1]
-    assert asked.site.sql(names, ANN, warnings="allow") == (
-        200, [{"name": "orders"}])
+    assert asked.site.sql(names, ANN, warnings="leader")[0] == 422
+    for kinds in "allow", "stale":
+        assert asked.site.sql(names, ANN, warnings=kinds) == (
+            200, [{"name": "orders"}])
     assert asked.site.sql("select * from members", ANN,
                           warnings="allow")[0] == 503

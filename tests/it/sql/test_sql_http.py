@@ -328,9 +328,9 @@ def test_the_audit_gets_a_repeated_query_once(shop):
 
 def test_a_warning_gets_422_unless_it_is_allowed(shop):
     query = "select count(*) as n from lag having sum(lag) < '1'"
-    assert "warnings=allow" in refusal(shop, 422, query)
+    assert "warnings=query in" in refusal(shop, 422, query)
     assert rows(shop, query, warnings="allow") == [{"n": 1}]
-    two = "select count(*) from lag_history where at > ago('6M')"
+    two = "select count(*) from lag_history where at < ago('600M')"
     assert re.search("minutes.*Also: lag_history", refusal(shop, 422, two))
     for query in two, f"{FLOOD} where ago('6M') limit 3000":
         text = curl(shop, "-i", "-d", query, url="?warnings=allow")
@@ -348,8 +348,43 @@ def test_a_warning_gets_422_unless_it_is_allowed(shop):
     assert len(rows(shop, LATE_WARNING, warnings="allow")) == 3000
 
 
+def kinds_of(shop, query, **options):
+    """The kinds of the warnings that came with status 200."""
+    with shop.plain.querying(query, basic(BOSS), **options) as connection:
+        answer = connection.getresponse()
+        assert answer.status == 200, answer.read()
+    kinds = answer.headers.get_all("Tidemark-Warning-Kind", [])
+    assert len(answer.headers.get_all("Tidemark-Warning", [])) == len(kinds)
+    return kinds
+
+
+@pytest.mark.parametrize("table", ["lag_history", "history"])
+def test_a_history_that_is_younger_than_the_period_passes(shop, table):
+    query = f"select count(*) from {table} where at > ago('6h')"
+    assert kinds_of(shop, query) == ["period"]
+    # No row for a period before the history would look like no lag.
+    before = f"{query} and at < ago('5h')"
+    assert "warnings=gap in" in refusal(shop, 422, before, basic(BOSS))
+    assert kinds_of(shop, before, warnings="gap") == ["gap"]
+
+
+def test_a_request_accepts_one_kind_and_fails_on_the_others(shop):
+    two = "select count(*) from lag_history where at < ago('600M')"
+    error = refusal(shop, 422, two, warnings="gap")
+    assert "warnings=query,gap in" in error and "lag_history" not in error
+    assert "minutes" not in refusal(shop, 422, two, warnings="query,leader")
+    assert kinds_of(shop, two, warnings="gap,query") == ["query", "gap"]
+    future = "select count(*) from lag_history where at > now() + 3600000"
+    assert "future" in refusal(shop, 422, future, warnings="gap")
+    assert "list of the kinds" in refusal(shop, 400, two, warnings="gap,gaps")
+    shop.add_user("blind")
+    query = "select * from lag"
+    assert "warnings=rights" in refusal(shop, 422, query, basic("blind"))
+    assert rows(shop, query, basic("blind"), warnings="rights") == []
+
+
 @pytest.mark.parametrize("query,words", [
-    (LATE_ERROR, "malformed JSON"), (LATE_WARNING, "warnings=allow")],
+    (LATE_ERROR, "malformed JSON"), (LATE_WARNING, "warnings=query")],
     ids=["error", "warning"])
 def test_a_late_failure_breaks_the_connection(shop, query, words):
     early = query.replace("3000", "900")
