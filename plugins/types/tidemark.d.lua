@@ -259,7 +259,7 @@
 ---@field end_offset integer?
 ---Stored records that the group has not read.
 ---@field lag integer?
----Records a second, over about 30 seconds.
+---Offsets a second, over about 30 seconds.
 ---@field rate number?
 
 ---@alias tidemark.Topics table<string, { partitions: tidemark.PartitionInfo[] }>

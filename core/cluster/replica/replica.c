@@ -53,6 +53,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->retention.fire = replica_retention_due;
     watch_init(&replica->committed, 0);
     must(pthread_mutex_init(&replica->hidden_lock, NULL) == 0);
+    must(pthread_mutex_init(&replica->arrivals_lock, NULL) == 0);
     list_init(&replica->appends);
     list_init(&replica->trims);
     list_init(&replica->trimmed);
@@ -168,6 +169,8 @@ static void replica_free(struct env_fence *fence)
     mem_free(replica->marker);
     mem_free(replica->records_marker);
     mem_free(replica->topic_name);
+    mem_free(replica->arrivals);
+    (void)pthread_mutex_destroy(&replica->arrivals_lock);
     (void)pthread_mutex_destroy(&replica->hidden_lock);
     replica_core_fini(&replica->core);
     producer_state_fini(&replica->producers);

@@ -333,6 +333,9 @@ int64_t replica_last_stable_offset(const struct replica *replica);
  * a bounded number; behind a very long abort, the first results are too high.
  * end: the high watermark or the last stable offset. */
 int64_t replica_records_end(struct replica *replica, int64_t end);
+/* The same for the last stable offset at this wall time, or a little earlier.
+ * Offsets from before it began to lead count for any time. */
+int64_t replica_records_end_at(struct replica *replica, int64_t at_ms);
 /* The size of its .log files. */
 uint64_t replica_bytes(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
@@ -347,7 +350,8 @@ struct replica_traffic {
 
 /* Any loop. */
 struct replica_traffic replica_traffic(const struct replica *replica);
-/* Any loop. Records a second that it has lately appended as the leader. */
+/* Any loop. Offsets a second that it has lately appended as the leader. They
+ * include markers, as lag and committed offsets do. */
 double replica_rate(const struct replica *replica, int64_t now_ms);
 /* The same within the last span_ms. -1: that is too short, or it has only just
  * begun to lead. */

@@ -156,7 +156,6 @@ static void replica_count_in(struct replica *replica, int64_t records,
                              uint32_t bytes)
 {
     counter_add(&replica->records_in, (uint64_t)records);
-    meter_add(&replica->rate, env_now_ms(replica->env), (uint64_t)records);
     counter_add(&replica->bytes_in, bytes);
     wakeup_signal(replica->traffic);
 }

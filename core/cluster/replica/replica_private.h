@@ -6,6 +6,7 @@
  *   replica_trim.c    raising the start of the log
  *   replica_read.c    readers on any loop: their waits and their counters
  *   replica_records_end.c  the last record for consumers, for their lag
+ *   replica_arrivals.c  the rate of offsets, and when they became readable
  *   replica_damage.c  questions about damage in the log
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
@@ -19,6 +20,7 @@
 #include "metadata/model/backup_holds_core.h"
 #include "base/counter.h"
 #include "base/meter.h"
+#include "cluster/replica/arrivals_core.h"
 #include "io/loop/wakeup.h"
 #include "metadata/model/mirror_core.h"
 #include "storage/log/log_txn.h"
@@ -125,7 +127,13 @@ struct replica {
     struct env_fence fence;
     struct counter records_in; /* the owner loop counts */
     struct counter bytes_in;
-    struct meter rate; /* of records_in */
+    struct meter rate; /* of the offsets that it appends as the leader */
+    int64_t rate_end;  /* the owner loop's */
+    _Atomic int64_t arrived_end; /* the last stable offset at the next time */
+    _Atomic int64_t last_arrival_ms; /* 0: none since it began to lead */
+    pthread_mutex_t arrivals_lock;   /* guards the next two */
+    struct arrival first_arrival;    /* the offsets from before that */
+    struct arrivals *arrivals;       /* owned; NULL until it has a mark */
     /* A bit for each loop that waits for the high watermark, or for the last
      * stable offset. */
     _Atomic uint32_t interest;
@@ -168,6 +176,12 @@ void replica_appends_tick(struct env_timer *timer);
 void replica_markers_written(struct replica *replica, enum err err);
 /* Fails the appends that are written and wait. */
 void replica_appends_fail(struct replica *replica, enum err err);
+
+/* replica_arrivals.c */
+/* The replica begins to lead, or does not know its high watermark yet. */
+void replica_start_arrivals(struct replica *replica);
+/* The leader's log or its last stable offset may have grown. */
+void replica_note_arrivals(struct replica *replica);
 
 /* replica_trim.c */
 /* Deletes the records that the replicas have agreed to delete. */

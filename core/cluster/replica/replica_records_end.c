@@ -100,3 +100,41 @@ int64_t replica_records_end(struct replica *replica, int64_t end)
     }
     return found;
 }
+
+/* Under arrivals_lock. */
+static struct arrival *replica_find_arrival(struct replica *replica,
+                                            int64_t at_ms)
+{
+    struct arrival *mark = replica->arrivals == NULL
+                               ? NULL
+                               : arrivals_find(replica->arrivals, at_ms);
+
+    return mark != NULL ? mark : &replica->first_arrival;
+}
+
+/* Trimming a mark reads the log, so its result is kept for the next group. */
+int64_t replica_records_end_at(struct replica *replica, int64_t at_ms)
+{
+    int64_t end = atomic_load(&replica->arrived_end); /* before its time */
+    struct arrival *mark;
+    struct arrival found;
+
+    if (atomic_load(&replica->last_arrival_ms) <= at_ms) {
+        return replica_records_end(replica, end);
+    }
+    must(pthread_mutex_lock(&replica->arrivals_lock) == 0);
+    found = *replica_find_arrival(replica, at_ms);
+    must(pthread_mutex_unlock(&replica->arrivals_lock) == 0);
+    if (found.is_trimmed) {
+        return found.end;
+    }
+    end = replica_records_end(replica, MIN(found.end, end));
+    must(pthread_mutex_lock(&replica->arrivals_lock) == 0);
+    mark = replica_find_arrival(replica, at_ms);
+    if (mark->end == found.end) {
+        mark->end = end;
+        mark->is_trimmed = true;
+    }
+    must(pthread_mutex_unlock(&replica->arrivals_lock) == 0);
+    return end;
+}

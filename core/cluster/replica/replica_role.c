@@ -50,6 +50,12 @@ static void replica_publish(struct replica *replica)
     bool is_news = false;
 
     log_set_visible_end(replica->log, core->high_watermark);
+    if (core->role == REPLICA_LEADER) {
+        if (!replica_leads(replica) || !replica_is_settled(replica)) {
+            replica_start_arrivals(replica);
+        }
+        replica_note_arrivals(replica);
+    }
     if (is_settled != replica_is_settled(replica)) {
         atomic_store(&replica->is_settled, is_settled);
         is_news = true;
@@ -61,7 +67,6 @@ static void replica_publish(struct replica *replica)
         atomic_store(&replica->reconciled_epoch, reconciled_epoch);
     }
     if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
-        meter_start(&replica->rate, env_now_ms(replica->env));
         atomic_store(&replica->leads, true);
     }
     replica_publish_serving(replica);

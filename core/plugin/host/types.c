@@ -127,7 +127,7 @@ static const struct plugin_record_field types_partition[] = {
     {"committed", "integer?", "The group's offset."},
     {"end_offset", "integer?", "nil if its leader did not answer in time."},
     {"lag", "integer?", "Stored records that the group has not read."},
-    {"rate", "number?", "Records a second, over about 30 seconds."},
+    {"rate", "number?", "Offsets a second, over about 30 seconds."},
     {NULL, NULL, NULL},
 };
 
