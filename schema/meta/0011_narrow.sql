@@ -41,3 +41,15 @@ select topic,
         as description
 from topic_configs where name in ('tidemark.owner', 'tidemark.description')
 group by topic;
+
+-- What the earlier commits of an offset say about its reader.
+create table offset_progress (
+    group_id text not null,
+    topic text not null,
+    partition integer not null,
+    unchanged_since integer,
+    patience_ms integer,
+    generation integer not null,
+    is_reset integer not null,
+    primary key (group_id, topic, partition)
+) without rowid;

@@ -561,6 +561,27 @@ static enum err db_load_offset(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
+static enum err db_load_progress(struct db_loader *loader, sqlite3_stmt *row)
+{
+    const struct topic *topic =
+        topics_find(&loader->state->topics, db_text(row, 1));
+    struct offset_place place = {.group_id = db_text(row, 0),
+                                 .partition = db_i32(row, 2)};
+    struct offset *offset;
+
+    place.topic_id = topic != NULL ? topic->id : (struct uuid){{0}};
+    offset = offsets_find_writable(&loader->state->offsets, &place);
+    if (offset == NULL) {
+        return db_damaged(loader, "offset_progress", place.group_id);
+    }
+    offset->progress = (struct offset_progress){
+        .unchanged_since_ms = sqlite3_column_int64(row, 3),
+        .patience_ms = db_i32(row, 4),
+        .generation = db_i32(row, 5),
+        .is_reset = db_i32(row, 6) != 0};
+    return ERR_NONE;
+}
+
 static enum err db_load_history(struct db_loader *loader, sqlite3_stmt *row)
 {
     loader->state->topics.history_next = sqlite3_column_int64(row, 0);
@@ -733,6 +754,11 @@ static const struct db_table db_tables[] = {
     {.read = "select group_id, topic, partition, \"offset\", leader_epoch, "
              "metadata, committed_at, expire_at from offsets",
      .each = db_load_offset},
+
+    /* offset_progress: after offsets. */
+    {.read = "select * from offset_progress",
+     .each = db_load_progress,
+     .since = STATE_SCHEMA_OF_PROGRESS},
 
     /* queue_positions and queue_ranges: after offsets. */
     {.read = "select * from queue_positions "

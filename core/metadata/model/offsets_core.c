@@ -27,6 +27,31 @@ static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
     return h;
 }
 
+/* An offset whose progress is zero has no row of it. rows: NULL is accepted. */
+static void offset_set_progress(const struct offset_place *place,
+                                struct offset *offset,
+                                struct offset_progress progress,
+                                struct rows *rows)
+{
+    bool is_zero = progress_eq(&progress, &(struct offset_progress){0});
+    bool has_changed = !progress_eq(&progress, &offset->progress);
+
+    offset->progress = progress;
+    if (rows == NULL || !has_changed) {
+        return;
+    }
+    rows_add(rows, is_zero ? ROW_PROGRESS_DELETE : ROW_PROGRESS_PUT);
+    rows_text(rows, place->group_id);
+    rows_text(rows, place->topic_name);
+    rows_i64(rows, place->partition);
+    if (!is_zero) {
+        rows_i64(rows, progress.unchanged_since_ms);
+        rows_i64(rows, progress.patience_ms);
+        rows_i64(rows, progress.generation);
+        rows_i64(rows, progress.is_reset);
+    }
+}
+
 /* Deletes an offset and its queue. The caller takes it out of its array. */
 static void offset_delete(struct offsets *offsets,
                           const struct offset_place *place,
@@ -38,6 +63,7 @@ static void offset_delete(struct offsets *offsets,
 
         stored_queue_delete(&edit);
     }
+    offset_set_progress(place, offset, (struct offset_progress){0}, rows);
     offsets->digest -=
         offset_fingerprint(place->group_id, place->topic_id, offset);
     offsets->count--;
@@ -319,6 +345,7 @@ struct offset *offsets_put(struct offsets *offsets,
     if (rows != NULL) {
         offset_row_put(place, offset, rows);
     }
+    offset_set_progress(place, offset, value->progress, rows);
     return offset;
 }
 

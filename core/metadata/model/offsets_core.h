@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "base/pace.h"
 #include "base/uuid.h"
+#include "metadata/model/progress_core.h"
 #include "metadata/model/rows_core.h"
 
 struct offset {
@@ -20,6 +21,7 @@ struct offset {
     int64_t expire_at_ms; /* -1: never */
     char *metadata;       /* owned; NULL: empty */
     uint32_t metadata_bytes;
+    struct offset_progress progress; /* zero below feature level 11 */
     /* Of the commits that this node has applied since its start and the last
      * reset. It is not stored, and no decision may depend on it. */
     struct pace pace;

@@ -163,12 +163,14 @@ static void correct_offset(struct state_step *step, struct correcting *c,
         state_fence_queues(step, c->group_id);
         (void)offsets_remove(offsets, &place, -1, step->rows);
     } else {
-        state_put_offset(step, &place,
-                         &(struct offset){.offset = p->offset,
-                                          .leader_epoch = -1,
-                                          .committed_at_ms = c->at_ms,
-                                          .expire_at_ms = -1},
-                         STR_LIT(""));
+        struct offset value = {
+            .offset = p->offset,
+            .leader_epoch = -1,
+            .committed_at_ms = c->at_ms,
+            .expire_at_ms = -1,
+            .progress = state_progress_of_reset(step->state, &place)};
+
+        state_put_offset(step, &place, &value, STR_LIT(""));
     }
 }
 

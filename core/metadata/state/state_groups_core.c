@@ -46,6 +46,68 @@ struct pace state_pace(const struct state *state,
     return pace;
 }
 
+static int32_t state_generation(const struct state *state, struct str group_id)
+{
+    const struct stored_group *group = groups_find(&state->groups, group_id);
+
+    return group == NULL ? 0 : group->generation;
+}
+
+struct offset_progress state_progress(const struct state *state,
+                                      const struct offset_place *place,
+                                      const struct offset *next)
+{
+    const struct offset *last = offsets_find(&state->offsets, place->group_id,
+                                             place->topic_id, place->partition);
+    int32_t generation = state_generation(state, place->group_id);
+
+    if (state->schema_version < STATE_SCHEMA_OF_PROGRESS) {
+        return (struct offset_progress){0};
+    }
+    if (last == NULL) {
+        return (struct offset_progress){.generation = generation};
+    }
+    /* A queue finishes records while its oldest one stays open. */
+    return progress_after_commit(
+        last->progress,
+        &(struct progress_commit){.last_at_ms = last->committed_at_ms,
+                                  .at_ms = next->committed_at_ms,
+                                  .generation = generation,
+                                  .is_repeat = last->offset == next->offset &&
+                                               last->queue == NULL});
+}
+
+struct offset_progress state_progress_of_reset(const struct state *state,
+                                               const struct offset_place *place)
+{
+    const struct offset *last = offsets_find(&state->offsets, place->group_id,
+                                             place->topic_id, place->partition);
+
+    if (state->schema_version < STATE_SCHEMA_OF_PROGRESS) {
+        return (struct offset_progress){0};
+    }
+    return (struct offset_progress){
+        .patience_ms = last == NULL ? 0 : last->progress.patience_ms,
+        .generation = state_generation(state, place->group_id),
+        .is_reset = true};
+}
+
+/* A reader without a membership may seek back, or report its position with an
+ * admin client. Such commits look like resets, but follow each other. */
+static bool state_continues_commits(const struct state *state,
+                                    const struct offset_place *place,
+                                    int64_t at_ms)
+{
+    const struct offset *last = offsets_find(&state->offsets, place->group_id,
+                                             place->topic_id, place->partition);
+    const struct stored_group *group =
+        groups_find(&state->groups, place->group_id);
+
+    return last != NULL && at_ms >= 0 &&
+           last->committed_at_ms >= at_ms - PROGRESS_INTERVAL_MS_MAX &&
+           (group == NULL || last->committed_at_ms > group->saved_at_ms);
+}
+
 static enum err
 state_commit_offset(struct state_commit *commit, const struct topic *topic,
                     const struct command_commit_offsets_partition *p)
@@ -77,6 +139,10 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
         correcting_note(&commit->correcting, topic, p->index,
                         state_committed(state, &place), p->offset);
     }
+    value.progress = commit->is_reset && !is_copied &&
+                             !state_continues_commits(state, &place, c->at_ms)
+                         ? state_progress_of_reset(state, &place)
+                         : state_progress(state, &place, &value);
     if (!commit->is_reset) {
         value.pace = state_pace(state, &place, &value);
     } else if (!is_copied) {

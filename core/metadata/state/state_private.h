@@ -121,6 +121,14 @@ enum err state_fenced(struct state_step *step, struct str group_id);
 struct pace state_pace(const struct state *state,
                        const struct offset_place *place,
                        const struct offset *next);
+/* Its progress after that commit. */
+struct offset_progress state_progress(const struct state *state,
+                                      const struct offset_place *place,
+                                      const struct offset *next);
+/* Its progress after a reset. */
+struct offset_progress
+state_progress_of_reset(const struct state *state,
+                        const struct offset_place *place);
 
 /* state_growth_core.c */
 /* Gives groups the offset 0 in the partitions that the command has added. */

@@ -145,6 +145,7 @@ static void state_apply_queue(struct state_step *step,
         pace_step(&value.pace, at_ms - offset->committed_at_ms,
                   queue->next - queue->open - finished);
     }
+    value.progress = state_progress(step->state, place, &value);
     (void)offsets_put(edit.offsets, place, &value, STR_LIT(""), step->rows);
 }
 

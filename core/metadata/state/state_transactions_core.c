@@ -171,6 +171,7 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .partition = offset->partition.index};
     state_losses_follow_commit(step, &place, offset);
     value.pace = state_pace(step->state, &place, &value);
+    value.progress = state_progress(step->state, &place, &value);
     state_put_offset(step, &place, &value,
                      state_commit_checkpoint(step->state, offset, step->rows));
     state_supersede_until(step, &place, offset);

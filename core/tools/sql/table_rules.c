@@ -25,6 +25,7 @@ static const struct table_rule table_rules[] = {
     {"losses", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
     {"mirror_partitions", BY_ROW, false},
+    {"offset_progress", BY_ROW, false},
     {"offsets", BY_ROW, false},
     {"offsets_history", BY_ROW, false},
     {"partitions", BY_ROW, false},

@@ -1,0 +1,57 @@
+/* progress_core.h - what the earlier commits of an offset say about its reader.
+ *
+ * It is stored, so that a reader's status outlives restarts and failovers. Most
+ * commits leave it unchanged. No command's result may depend on it: it is not
+ * in the digest. Pure. Zero is valid, and knows no earlier commit. */
+#ifndef META_PROGRESS_CORE_H
+#define META_PROGRESS_CORE_H
+
+#include "base/base.h"
+#include <stdint.h>
+
+enum {
+    PROGRESS_PATIENCE_MS_MIN = 30000,
+    /* Kafka Connect commits once a minute. */
+    PROGRESS_PATIENCE_MS_FIRST = 120000,
+    /* A longer pause is taken for an outage, or for a quiet partition. */
+    PROGRESS_INTERVAL_MS_MAX = 900000,
+};
+
+struct offset_progress {
+    /* The time of the commit that set the offset, if later commits have only
+     * repeated it; otherwise 0. */
+    int64_t unchanged_since_ms;
+    int32_t patience_ms; /* 0: no two commits of a reader are known */
+    int32_t generation;  /* of the group, when the offset last changed */
+    bool is_reset;       /* the last commit was not a reader's */
+};
+
+/* A reader's commit that follows another commit. */
+struct progress_commit {
+    int64_t last_at_ms;
+    int64_t at_ms;
+    int32_t generation;
+    bool is_repeat; /* it has the offset of the last commit */
+};
+
+struct offset_progress
+progress_after_commit(struct offset_progress last,
+                      const struct progress_commit *commit);
+
+/* How long a healthy reader may take to commit a record. */
+static inline int64_t
+progress_patience_ms(const struct offset_progress *progress)
+{
+    return progress->patience_ms > 0 ? progress->patience_ms
+                                     : PROGRESS_PATIENCE_MS_FIRST;
+}
+
+static inline bool progress_eq(const struct offset_progress *a,
+                               const struct offset_progress *b)
+{
+    return a->unchanged_since_ms == b->unchanged_since_ms &&
+           a->patience_ms == b->patience_ms && a->generation == b->generation &&
+           a->is_reset == b->is_reset;
+}
+
+#endif
