@@ -323,9 +323,11 @@ natural join main.partitions;
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
     cast(max(records_end - ifnull(unread, next), 0) + open + iif(
-        live_markers_end(topic, partition) > ifnull(unread, next)
-            and records_end > ifnull(unread, next) + 1,
-        live_note_markers(), 0) as integer) as lag,
+        records_end > ifnull(unread, next) + 1 and ifnull(unread, next) <
+            coalesce(live_gaps_end(topic, partition),
+                live_markers_end(topic, partition)),
+        live_note_lag(topic, partition, ifnull(unread, next),
+            records_end - ifnull(unread, next)), 0) as integer) as lag,
     cast(case when records_end <= next then 0
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,
@@ -393,6 +395,23 @@ from (
             select 1 from main.offsets o where o.group_id = r.group_id
                 and o.topic = r.topic and o.partition = r.partition))
     where not live_has_left(group_id, topic));
+
+-- A queue's open records are all readable, unless retention has deleted them. A
+-- row without a commit and without a status may have left its group meanwhile.
+create temp view lag_status as
+select group_id, topic, partition,
+    cast(ifnull(live_status(group_id, topic, partition),
+        iif("offset" is null and end_offset is not null, null,
+            live_note_unknown())) as text) as status,
+    cast(ifnull((
+        select live_records_from(l.topic, l.partition, next_offset) + min(
+            open_records,
+            max(next_offset - live_log_start(l.topic, l.partition), 0))
+        from queue_positions q where q.group_id = l.group_id
+            and q.topic = l.topic and q.partition = l.partition),
+        live_records_from(topic, partition,
+            live_records_end(topic, partition) - lag)) as integer) as records
+from lag l;
 
 -- A group may only have commits, or be in its first rebalance. Below feature
 -- level 8 the stored table lacks the last three columns, and the inner queries

@@ -19,7 +19,8 @@
 struct lag_place {
     struct uuid topic_id;
     int32_t partition;
-    bool is_read; /* even without a commit */
+    bool is_read;  /* even without a commit */
+    int32_t owner; /* as in struct lag_rates */
 };
 
 /* A place, as it is in this turn. */
@@ -164,7 +165,7 @@ static void lag_add_place(struct lag_walk *walk, struct lag_place place)
 
 /* A client may assign partitions that do not exist. */
 static void lag_add_assigned_topic(
-    struct lag_walk *walk,
+    struct lag_walk *walk, int32_t owner,
     const struct consumer_protocol_assignment_topic_partition *assigned)
 {
     const struct topics *topics = &lag_state(walk)->topics;
@@ -175,7 +176,8 @@ static void lag_add_assigned_topic(
 
         if (index >= 0 &&
             index < topics_resolve(topics, topic)->partitions_count) {
-            lag_add_place(walk, (struct lag_place){topic->id, index, true});
+            lag_add_place(walk,
+                          (struct lag_place){topic->id, index, true, owner});
         }
     }
 }
@@ -191,7 +193,7 @@ static void lag_add_assigned(struct lag_walk *walk,
 
         for (int32_t t = 0; is_good && t < read.assigned_partitions_count;
              t++) {
-            lag_add_assigned_topic(walk, &read.assigned_partitions[t]);
+            lag_add_assigned_topic(walk, m + 1, &read.assigned_partitions[t]);
         }
         arena_reset(&arena);
     }
@@ -216,6 +218,7 @@ static void lag_merge_places(struct lag_walk *walk)
     for (size_t i = 1; i < walk->places_count; i++) {
         if (lag_compare_places(&places[last], &places[i]) == 0) {
             places[last].is_read |= places[i].is_read;
+            places[last].owner = MAX(places[last].owner, places[i].owner);
         } else {
             places[++last] = places[i];
         }
@@ -239,7 +242,7 @@ static void lag_add_committed(struct lag_walk *walk,
             walk,
             (struct lag_place){offsets->topic_id,
                                is_whole_topic ? i : offsets->items[i].partition,
-                               is_whole_topic});
+                               is_whole_topic, 0});
     }
 }
 
@@ -442,6 +445,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
         return true;
     }
     out->partition = walk->places[walk->place].partition;
+    out->owner = walk->places[walk->place].owner;
     p = lag_take_place(walk, wall_ms);
     if (p.topic == NULL) {
         return true;
@@ -453,6 +457,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
         struct pace_rate consumed = lag_consumed(stored, p.offset, wall_ms);
 
         out->replica = p.replica;
+        out->offset = p.offset;
         out->next = lag_next(&p);
         out->records = lag_of(&p);
         out->consumed = consumed.per_second;

@@ -41,7 +41,7 @@ struct lag {
     int64_t lost;         /* the part of `records` that was deleted */
 };
 
-/* A group and a partition. Both rates are records a second, and cover the same
+/* A group and a partition. Both rates are offsets a second, and cover the same
  * time where they can; -1: unknown. */
 struct lag_rates {
     struct str group_id;
@@ -50,6 +50,8 @@ struct lag_rates {
     /* Borrowed for this turn. NULL: this broker does not lead the partition,
      * and has none of the following numbers. */
     struct replica *replica;
+    const struct offset *offset; /* the same; NULL: nothing is committed */
+    int32_t owner;   /* its member's place in the group, from 1; 0: none */
     int64_t next;    /* the first offset that the group has not read */
     int64_t records; /* its lag */
     double produced;

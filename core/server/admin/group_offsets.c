@@ -12,6 +12,7 @@
 #include "coordinator/group/correct.h"
 #include "io/loop/read_work.h"
 #include "metadata/model/pipeline_core.h"
+#include "metadata/state/status_core.h"
 
 /* Whether members keep the listed offsets from changing. */
 static enum err listing_check(const struct group_listing *o, struct why *why)
@@ -35,6 +36,33 @@ static enum err listing_check(const struct group_listing *o, struct why *why)
     return err;
 }
 
+/* How long ago a consumer that still runs without a membership has committed
+ * one of the listed offsets; -1: there is none. */
+static int64_t listing_find_lone_reader(const struct group_listing *o)
+{
+    struct controller *controller = o->call->options->controller;
+    struct status_reader reader = {
+        .state = controller_state(controller),
+        .group_id = o->group_id,
+        .now_ms = env_wall_ms(loop_env(controller_loop(controller)))};
+    int64_t last_ms = -1;
+
+    for (size_t i = 0; i < o->count; i++) {
+        const struct topic *topic =
+            topics_find(&reader.state->topics, o->items[i].topic);
+
+        reader.source = topics_resolve(&reader.state->topics, topic);
+        reader.offset = topic == NULL
+                            ? NULL
+                            : offsets_find(&reader.state->offsets, o->group_id,
+                                           topic->id, o->items[i].partition);
+        if (reader.offset != NULL && status_commits_alone(&reader)) {
+            last_ms = MAX(last_ms, reader.offset->committed_at_ms);
+        }
+    }
+    return last_ms < 0 ? -1 : MAX(reader.now_ms - last_ms, (int64_t)0);
+}
+
 /* The group itself. refusal: why it cannot be changed now. */
 static void listing_head(const struct group_listing *o)
 {
@@ -46,6 +74,7 @@ static void listing_head(const struct group_listing *o)
     bool refused = listing_check(o, &why) != ERR_NONE;
     bool exists = groups_find(&state->groups, o->group_id) != NULL ||
                   offsets_find_group(&state->offsets, o->group_id) != NULL;
+    int64_t lone_ms = listing_find_lone_reader(o);
     struct str pipeline = pipeline_of_group(o->group_id);
     bool has_pipeline =
         !str_is_null(pipeline) &&
@@ -64,6 +93,7 @@ static void listing_head(const struct group_listing *o)
                   last == NULL ? NULL : correction_kind_name(last->kind)),
         JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
         JSON_NUMBER("lost", o->lost),
+        JSON_IF(lone_ms >= 0, JSON_NUMBER("lone_commit_ms", lone_ms)),
         JSON_IF(has_pipeline, JSON_TEXT("pipeline", pipeline)),
         JSON_IF(has_state, JSON_BOOL("has_state", true)));
 }

@@ -206,6 +206,11 @@ const struct admin_verb admin_live_verbs[] = {
      "\"group\": a text, all groups without it.",
      live_rates, ADMIN_REACHABLE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.status",
+     "Lists whether groups run and keep up in their partitions; \"group\": a "
+     "text, all groups without it.",
+     live_status, ADMIN_CAPABLE,
+     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.left_offsets",
      "Lists the topics in which the group of a pipeline has offsets, although "
      "no pipeline reads them.",

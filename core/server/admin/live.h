@@ -26,6 +26,10 @@ struct live_topics live_sort_topics(const struct image *image,
                                     const struct jsontree *names,
                                     bool has_views, struct arena *arena);
 
+/* Offsets in 1,000 seconds, because jsontree keeps no fractions; -1: unknown.
+ */
+int64_t live_rate(double per_second);
+
 struct tls_server_state;
 
 /* False: the listener with this index has no TLS. */
@@ -37,6 +41,7 @@ void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
 void live_rates(struct admin_call *call);        /* live_members.c */
 void live_left_offsets(struct admin_call *call); /* the same */
+void live_status(struct admin_call *call);
 void live_configs(struct admin_call *call);
 void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);

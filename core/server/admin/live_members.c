@@ -68,8 +68,7 @@ void live_members(struct admin_call *call)
     admin_rows(call, live_members_row, live_members_end);
 }
 
-/* Records in 1,000 seconds, because jsontree keeps no fractions. */
-static int64_t live_rate(double per_second)
+int64_t live_rate(double per_second)
 {
     return per_second < 0 ? -1 : (int64_t)round(per_second * 1000);
 }

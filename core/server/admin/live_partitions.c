@@ -3,6 +3,8 @@
  * All numbers are published by the partitions' loops, so nobody is asked. */
 #include "server/admin/live.h"
 
+#include "metadata/model/mirror_core.h"
+
 #include <stdlib.h>
 
 struct live_partitions {
@@ -10,6 +12,15 @@ struct live_partitions {
     size_t at;
     int32_t partition;
 };
+
+/* Whether offsets may lack their records, as after a compaction here or at the
+ * source of a mirror. */
+static bool live_may_have_gaps(const struct topic *topic)
+{
+    return !topic_is_view(topic) &&
+           ((topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 ||
+            topic->settings.mirror != MIRROR_NONE);
+}
 
 static void live_partitions_write(struct admin_call *call,
                                   const struct topic *topic, int32_t partition,
@@ -51,6 +62,8 @@ static void live_partitions_write(struct admin_call *call,
         JSON_NUMBER_OR_NULL("records_end", records_end),
         JSON_IF(stats.markers_end > 0,
                 JSON_NUMBER("markers_end", stats.markers_end)),
+        JSON_IF(live_may_have_gaps(topic),
+                JSON_NUMBER_OR_NULL("gaps_end", stats.high_watermark)),
         JSON_IF(call->names_broker, JSON_WORD("role", role),
                 JSON_BOOL("local", !call->is_relayed)));
 }

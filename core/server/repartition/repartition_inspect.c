@@ -9,6 +9,7 @@
 #include "cluster/replica/replicas.h"
 #include "coordinator/group/lag.h"
 #include "metadata/state/readers_core.h"
+#include "metadata/state/status_core.h"
 #include "plugin/route/route.h"
 
 struct inspect_visit {
@@ -83,29 +84,22 @@ static int64_t inspect_position(const struct repartition_inspection *look,
                                             partition, unread}));
 }
 
-/* After its last member has left, only a consumer that chooses its own
- * partitions commits again. */
+/* A group that has never had a member may read only some of the partitions. */
 static bool inspect_is_stopped(const struct state *state,
                                const struct topic_reader *reader)
 {
-    struct str id = reader->place.group_id;
-    const struct pipeline *pipeline =
-        pipelines_find(state->topics.pipelines, pipeline_of_group(id));
-    const struct stored_group *group = groups_find(&state->groups, id);
+    struct status_reader it = {.state = state,
+                               .group_id = reader->place.group_id,
+                               .source = reader->source};
 
-    if (pipeline != NULL) {
-        return pipeline->is_paused;
-    }
-    if (group == NULL || group->members_count > 0) {
+    if (str_is_null(pipeline_of_group(it.group_id)) &&
+        groups_find(&state->groups, it.group_id) == NULL) {
         return false;
     }
-    for (int32_t i = 0; group->type != GROUP_TYPE_SHARE &&
-                        i < reader->source->partitions_count;
-         i++) {
-        const struct offset *offset =
-            offsets_find(&state->offsets, id, reader->place.topic_id, i);
-
-        if (offset != NULL && offset->committed_at_ms > group->saved_at_ms) {
+    for (int32_t i = 0; i < reader->source->partitions_count; i++) {
+        it.offset = offsets_find(&state->offsets, it.group_id,
+                                 reader->place.topic_id, i);
+        if (!status_has_left(&it)) {
             return false;
         }
     }

@@ -79,7 +79,6 @@ void group_topics_fini(struct group_topics *topics)
     map_fini(&topics->ends);
     map_fini(&topics->firsts);
     map_fini(&topics->records_ends);
-    map_fini(&topics->markers_ends);
     arena_reset(&topics->arena);
 }
 
@@ -416,7 +415,7 @@ static void group_complete(struct group_finds *finds, bool has_members,
 /* Whether the partition's lag depends on the offset at this place. */
 static bool group_needs(const struct group_partition *part, int64_t place)
 {
-    if (place == PLACE_RECORDS_END || place == PLACE_MARKERS_END) {
+    if (place == PLACE_RECORDS_END) {
         return group_partition_lag(part) > 0;
     }
     return place == PLACE_END || part->committed < 0;
@@ -703,51 +702,6 @@ enum err group_state_ask(struct client *client, struct str group,
     } while (client_retry(client, query.err, deadline_ms));
     *out = query.state;
     return query.err;
-}
-
-static bool group_has_unread_marker(const struct group_topics *topics,
-                                    const struct group_state *state)
-{
-    for (size_t i = 0; i < state->partitions_count; i++) {
-        const struct group_partition *part = &state->partitions[i];
-        const int64_t *end = group_needs(part, PLACE_MARKERS_END)
-                                 ? group_offset(&topics->markers_ends, part)
-                                 : NULL;
-
-        if (end != NULL &&
-            *end > part->records_end - group_partition_lag(part)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool group_state_counts_markers(struct client *client,
-                                struct group_query *queries, size_t count,
-                                struct group_topics *topics,
-                                struct arena *arena)
-{
-    struct group_batch batch = {
-        .client = client,
-        .arena = arena,
-        .topics = topics,
-        .groups = arena_array(arena, count, sizeof(*batch.groups))};
-    bool is_found = false;
-
-    for (size_t i = 0; i < count; i++) {
-        if (!queries[i].err) {
-            batch.groups[batch.count++].query = &queries[i];
-        }
-    }
-    if (group_ask_place(&batch, PLACE_MARKERS_END, &topics->markers_ends,
-                        NULL)) {
-        return false;
-    }
-    for (size_t i = 0; !is_found && i < batch.count; i++) {
-        is_found =
-            group_has_unread_marker(topics, &batch.groups[i].query->state);
-    }
-    return is_found;
 }
 
 void group_state_ask_node(struct client *client, int32_t node, bool is_thorough,

@@ -58,7 +58,6 @@ struct group_topics {
     struct map ends;    /* name -> struct place_topic */
     struct map firsts;
     struct map records_ends;
-    struct map markers_ends;
 };
 
 /* Frees all that it holds. */
@@ -77,13 +76,6 @@ MUST_USE enum err group_state_ask(struct client *client, struct str group,
 void group_state_ask_many(struct client *client, struct group_query *queries,
                           size_t count, struct group_topics *topics,
                           struct arena *arena);
-
-/* Asks whether a transaction has ended among the unread offsets of one of these
- * groups. False if that is not known. */
-bool group_state_counts_markers(struct client *client,
-                                struct group_query *queries, size_t count,
-                                struct group_topics *topics,
-                                struct arena *arena);
 
 /* group_state_ask_many() without the partitions' ends, from the coordinator
  * `node`. is_thorough: also asks for members, and for

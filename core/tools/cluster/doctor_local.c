@@ -1,5 +1,6 @@
 /* doctor_local.c - questions to the broker on this machine: where it listens,
- * which batches split badly, and which groups have missed records.
+ * which batches split badly, and which groups have missed records or do not
+ * keep up.
  *
  * Clients begin at the end by default (auto.offset.reset=latest), and people
  * miss the records that are there. The broker does not hear of that setting. It
@@ -19,7 +20,11 @@
 #include "tools/cluster/cluster_health.h"
 #include "tools/sql/sql.h"
 
-enum { LOCAL_TIMEOUT_MS = 10000, LOCAL_MEMORY_BYTES = 128 << 20 };
+enum {
+    LOCAL_TIMEOUT_MS = 10000,
+    LOCAL_MEMORY_BYTES = 128 << 20,
+    LOCAL_STATUSES_SHOWN = 10,
+};
 
 static const char local_cluster[] = "select cluster_id from cluster";
 static const char local_address[] =
@@ -87,14 +92,32 @@ static const char lost_query[] =
 
 /* The rows of an older broker have workers, but do not count them. */
 static const char idle_query[] =
-    "select group_id, topic, sum(backlog) from queues group by group_id, topic "
-    "having max(ifnull(workers, 1)) = 0 and sum(backlog) > 0 "
-    "order by group_id, topic";
+    "select group_id, topic, (select sum(records) from lag_status s"
+    "  where s.group_id = q.group_id and s.topic = q.topic) as jobs "
+    "from (select group_id, topic from queues group by group_id, topic"
+    "  having max(ifnull(workers, 1)) = 0 and sum(backlog) > 0) q "
+    "where jobs > 0 order by group_id, topic";
+
+/* A group that has just stopped may be restarting, and one that has not
+ * committed for a day is taken for unused. idle_query has the stopped queues. A
+ * pipeline stops only if it is paused. */
+static const char status_query[] =
+    "select group_id, topic, status, count(*), sum(lag), count(*) over () "
+    "from (select *, live_status(group_id, topic, partition) as status "
+    "  from lag where committed_at > ago('1d')"
+    "  or group_id in (select group_id from group_members)) "
+    "where status in ('stalled', 'falling behind') or (status = 'stopped' "
+    "  and committed_at between ago('1d') and ago('30s') "
+    "  and not " LOCAL_IS_SHARE "and group_id not glob '" PIPELINE_ID_PREFIX
+    "*') "
+    "group by group_id, topic, status "
+    "order by status = 'stopped', max(committed_at) desc";
 
 struct local {
     struct doctor *doctor;
     struct str text; /* of the first column of the last row */
     int found;
+    int statuses; /* the rows of status_query so far */
 };
 
 static void local_columns(void *arg, const struct str *names, size_t count)
@@ -223,6 +246,48 @@ static bool idle_row(void *arg, const struct sql_value *values, size_t count)
     return true;
 }
 
+static const char *status_remedy(struct str status)
+{
+    if (str_eq(status, STR_LIT("stalled"))) {
+        return "its offsets do not advance: look at its consumers' logs, or "
+               "restart them";
+    }
+    return str_eq(status, STR_LIT("stopped"))
+               ? "start its consumers, or delete the group if nobody needs it"
+               : "it reads more slowly than the topic grows: add consumers, or "
+                 "speed them up";
+}
+
+/* A row of status_query. The broker works, so it is not a problem. */
+static bool status_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_ADVICE,
+        arena_printf(arena,
+                     "group \"%.*s\" is %.*s in %s partition%s of topic "
+                     "\"%.*s\", with a lag of %s",
+                     STR_ARG(group), STR_ARG(values[2].bytes),
+                     print_number(arena, values[3].whole).ptr,
+                     values[3].whole == 1 ? "" : "s", STR_ARG(values[1].bytes),
+                     print_number(arena, values[4].whole).ptr),
+        arena_printf(arena, "%s; `tidemark group describe %s` has the details",
+                     status_remedy(values[2].bytes),
+                     shell_word(arena, group, "GROUP").ptr));
+    if (++local->statuses == LOCAL_STATUSES_SHOWN &&
+        values[5].whole > LOCAL_STATUSES_SHOWN) {
+        doctor_tell(local->doctor, "groups", DOCTOR_ADVICE,
+                    STR_LIT("more groups do not keep up"),
+                    STR_LIT("the SQL table lag_status lists them"));
+    }
+    return local->statuses < LOCAL_STATUSES_SHOWN;
+}
+
 /* Looks at the groups, if the broker is of that cluster. */
 static enum err groups_ask(struct local *local, struct sql *sql,
                            struct str cluster, struct sql_mistake *mistake)
@@ -237,6 +302,8 @@ static enum err groups_ask(struct local *local, struct sql *sql,
     err = err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
     sink.row = idle_row;
     err = err ? err : sql_run(sql, str_of(idle_query), &sink, mistake);
+    sink.row = status_row;
+    err = err ? err : sql_run(sql, str_of(status_query), &sink, mistake);
     sink.row = lost_row;
     return err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
 }

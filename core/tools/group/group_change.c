@@ -1,6 +1,7 @@
 /* group_change.c - see group_change.h. */
 #include "tools/group/group_change.h"
 
+#include "base/escape.h"
 #include "base/memtext.h"
 #include "tools/client/ask.h"
 #include "base/jsonwrite.h"
@@ -50,6 +51,7 @@ static void group_change_take_head(const struct group_change_answer *answer,
         arena_str(answer->arena, jsontree_member(row, "last_change")->text);
     group->changed_at_ms = jsontree_number(row, "changed_at");
     group->lost = jsontree_number(row, "lost");
+    group->lone_commit_ms = jsontree_number(row, "lone_commit_ms");
 }
 
 /* ask()'s row. The first one is about the group. */
@@ -154,6 +156,7 @@ enum err group_change_ask(struct group_change *change,
     enum err err;
 
     group->name = question->group;
+    group->lone_commit_ms = -1;
     if (change->last == NULL) {
         change->groups = group;
     } else {
@@ -360,6 +363,19 @@ static void group_change_warn_of_order(const struct group_changed *group,
     }
 }
 
+static void group_change_warn_of_reader(const struct group_changed *group,
+                                        struct arena *arena, FILE *out)
+{
+    print_text(out,
+               arena_printf(arena,
+                            "warning: a consumer of group \"%.*s\" committed "
+                            "%" PRId64 " s ago without being a member. If it "
+                            "still runs, stop it first, or its next commit "
+                            "undoes this change\n",
+                            STR_ARG(escape_text(arena, group->name)),
+                            group->lone_commit_ms / 1000));
+}
+
 static void group_change_warn(const struct group_change *change, FILE *out)
 {
     for (const struct group_changed *g = change->groups; g; g = g->next) {
@@ -368,6 +384,9 @@ static void group_change_warn(const struct group_change *change, FILE *out)
             group_change_note_rewind(g, change->arena, out);
         }
         group_change_warn_of_order(g, change->arena, out);
+        if (g->lone_commit_ms >= 0) {
+            group_change_warn_of_reader(g, change->arena, out);
+        }
         if (group_change_deletes(change) && !str_is_null(g->pipeline)) {
             print_text(
                 out,

@@ -33,6 +33,9 @@ struct group_changed {
     struct str last_change; /* "reset", "undo", "delete"; null: none is known */
     int64_t changed_at_ms;
     int64_t lost; /* offsets that cannot come back, as their topic is deleted */
+    /* The age of the last commit of a running consumer that is not a member;
+     * -1: there is none. */
+    int64_t lone_commit_ms;
     /* By topic and partition. What the verb takes out stays as it is. */
     struct group_offset *offsets;
     struct group_offset *last;

@@ -11,6 +11,7 @@
 #include "wire/list_groups.h"
 #include "tools/cli/empty_list.h"
 #include "tools/group/group_left.h"
+#include "tools/group/group_status.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -20,10 +21,6 @@ enum { GROUP_BATCH_MAX = 500 };
 
 /* Kafka's member epoch for a static member that has closed. */
 enum { GROUP_EPOCH_CLOSED = -2 };
-
-static const char group_markers_note[] =
-    "LAG counts offsets, and transactions use some for their markers and "
-    "aborted records, so fewer records may wait";
 
 struct group_row {
     struct list_groups_response_listed_group listed;
@@ -36,8 +33,6 @@ struct group_row {
 struct group_list {
     struct group_row *groups;
     size_t count;
-    bool checks_markers; /* only the table has a note about them */
-    bool has_markers;    /* the lag of some group counts transaction markers */
     struct group_left left;
 };
 
@@ -155,10 +150,6 @@ static enum err group_verb_sum_batch(struct client *client,
             (void)group_left_mark(&list->left, &queries[i].state);
         }
     }
-    if (list->checks_markers && !list->has_markers) {
-        list->has_markers =
-            group_state_counts_markers(client, queries, count, topics, &arena);
-    }
     for (size_t i = 0; !err && i < count; i++) {
         struct group_query *it = &queries[i];
         struct arena scratch = {0};
@@ -250,17 +241,12 @@ static void group_verb_list_table(const struct group_list *list,
         print_table_add(&table, cells);
     }
     print_table_out(&table, stdout);
-    if (list->has_markers) {
-        fflush(stdout);
-        fprintf(stderr, "note: %s\n", group_markers_note);
-    }
 }
 
 int group_verb_list(const struct args *args)
 {
     struct cli cli = {.args = args};
-    struct group_list list = {.checks_markers = !args_has(args, "json"),
-                              .left.cli = &cli};
+    struct group_list list = {.left.cli = &cli};
 
     if (cli_open_client(&cli) &&
         cli_check(&cli,
@@ -274,6 +260,7 @@ int group_verb_list(const struct args *args)
             group_verb_list_json(&list);
         } else {
             group_verb_list_table(&list, args->arena);
+            group_status_note_all(&cli);
         }
     }
     return cli_end(&cli);
@@ -654,11 +641,7 @@ int group_verb_describe(const struct args *args)
         } else {
             group_verb_table(&state, &arena);
             group_verb_explain_left(name, left_topic);
-            if (group_state_counts_markers(
-                    cli.client, &(struct group_query){.state = state}, 1,
-                    &topics, &arena)) {
-                puts(group_markers_note);
-            }
+            group_status_describe(&cli, name);
         }
         group_topics_fini(&topics);
         arena_reset(&arena);

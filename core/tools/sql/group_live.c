@@ -8,36 +8,51 @@
 #include "base/must.h"
 #include "coordinator/group/assigned.h"
 #include "metadata/model/pipeline_core.h"
+#include "metadata/state/status_core.h"
+#include "tools/client/client.h"
 
 #include <inttypes.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 
-enum { GROUP_LIVE_SINGLY = 4 }; /* then all groups are asked for */
+/* So long, groups are asked for one by one, and then all at once. A page of
+ * groups must not pay for thousands of unused ones. */
+enum { GROUP_LIVE_SINGLY_MS = 50 };
 
 /* -1: unknown. */
 struct group_rates {
-    int64_t produced; /* records in 1,000 seconds, as the next */
+    int64_t produced; /* offsets in 1,000 seconds, as the next */
     int64_t consumed;
     int64_t position;
     int64_t chosen_offset;
 };
 
+struct group_status {
+    enum status status;
+    const struct status_trend *trend; /* of its owner */
+};
+
+/* The verbs that give a row for each partition of a group. */
+enum group_verb { GROUP_RATES, GROUP_STATUS, GROUP_VERBS };
+
 struct group_facts {
     struct str id;
-    struct str state;  /* null: the group has no members */
-    struct map rates;  /* "3 orders" -> struct group_rates */
+    struct str state; /* null: the group has no members */
+    /* "3 orders" -> struct group_rates; the same -> struct group_status */
+    struct map rows[GROUP_VERBS];
+    struct map trends; /* an owner's number -> struct status_trend */
     struct map owners; /* "3 orders" -> struct str, a member id */
     struct map left;   /* the topics of live.left_offsets */
-    bool has_rates;    /* later rows are ignored: a query sees one state */
+    /* Later rows are ignored: a query sees one state. */
+    bool has_rows[GROUP_VERBS];
 };
 
 struct group_live {
     const struct sql_source *source;
-    struct arena arena; /* all from here on is of one query */
-    struct map groups;  /* id -> struct group_facts */
-    size_t rates_asked;
-    bool has_all_rates;
+    struct arena arena;             /* all from here on is of one query */
+    struct map groups;              /* id -> struct group_facts */
+    int64_t singly_ms[GROUP_VERBS]; /* spent so far */
+    bool has_all[GROUP_VERBS];
     bool has_states;
     bool has_owners;
     bool has_left;
@@ -232,7 +247,7 @@ static void group_call_assigned(sqlite3_context *context, int count,
     group_return_text(&text, context);
 }
 
-/* ---- rates ---- */
+/* ---- rates and status ---- */
 
 /* A row of live.rates */
 static void group_take_rates(void *arg, const struct jsontree *row)
@@ -243,42 +258,89 @@ static void group_take_rates(void *arg, const struct jsontree *row)
     struct group_rates *rates;
     struct group_key key = {{0}};
 
-    if (!group->has_rates) {
+    if (!group->has_rows[GROUP_RATES]) {
         rates = ARENA_NEW(&live->arena, struct group_rates);
         rates->produced = jsontree_number(row, "produced");
         rates->consumed = jsontree_number(row, "consumed");
         rates->position = jsontree_number(row, "position");
         rates->chosen_offset = jsontree_number(row, "chosen_offset");
-        (void)map_put(&group->rates,
+        (void)map_put(&group->rows[GROUP_RATES],
                       group_key(&key, jsontree_member(row, "topic")->text,
                                 jsontree_number(row, "partition")),
                       rates);
     }
 }
 
-static enum err group_ask_rates(struct group_live *live,
-                                struct group_facts *group, struct why *why)
+static struct status_trend *group_find_trend(struct group_live *live,
+                                             struct group_facts *group,
+                                             int64_t owner)
 {
+    struct str key = str_sub(&owner, sizeof(owner));
+    struct status_trend *trend = map_find(&group->trends, key);
+
+    if (trend == NULL) {
+        trend = ARENA_NEW(&live->arena, struct status_trend);
+        (void)map_put(&group->trends, key, trend);
+    }
+    return trend;
+}
+
+/* A row of live.status */
+static void group_take_status(void *arg, const struct jsontree *row)
+{
+    struct group_live *live = arg;
+    struct group_facts *group =
+        group_find_or_add(live, jsontree_member(row, "group_id")->text);
+    struct str name = jsontree_member(row, "status")->text;
+    struct group_key key = {{0}};
+    struct status_trend *trend;
+    struct group_status *it;
+    enum status status = 0;
+
+    while (status < STATUS_COUNT &&
+           !str_eq(name, str_of(status_names[status]))) {
+        status++;
+    }
+    if (status == STATUS_COUNT || group->has_rows[GROUP_STATUS]) {
+        return;
+    }
+    trend = group_find_trend(live, group, jsontree_number(row, "owner"));
+    status_add_to_trend(trend, status,
+                        (double)jsontree_number(row, "produced") / 1000,
+                        (double)jsontree_number(row, "consumed") / 1000);
+    it = ARENA_NEW(&live->arena, struct group_status);
+    *it = (struct group_status){status, trend};
+    (void)map_put(&group->rows[GROUP_STATUS],
+                  group_key(&key, jsontree_member(row, "topic")->text,
+                            jsontree_number(row, "partition")),
+                  it);
+}
+
+static enum err group_ask_rows(struct group_live *live, enum group_verb verb,
+                               struct group_facts *group, struct why *why)
+{
+    int64_t begun_ms = client_now_ms();
     struct memtext request;
     enum err err;
 
-    if (group->has_rates || live->has_all_rates) {
-        return ERR_NONE;
-    }
-    live->has_all_rates = live->rates_asked++ == GROUP_LIVE_SINGLY;
-    JSON_WRITE(memtext_open(&request), JSON_WORD("verb", "live.rates"),
-               JSON_TEXT("group", live->has_all_rates ? STR_NULL : group->id));
-    err = live->source->ask(live->source->arg, memtext_get(&request),
-                            group_take_rates, live, why);
+    live->has_all[verb] = live->singly_ms[verb] >= GROUP_LIVE_SINGLY_MS;
+    JSON_WRITE(
+        memtext_open(&request),
+        JSON_WORD("verb", verb == GROUP_RATES ? "live.rates" : "live.status"),
+        JSON_TEXT("group", live->has_all[verb] ? STR_NULL : group->id));
+    err = live->source->ask(
+        live->source->arg, memtext_get(&request),
+        verb == GROUP_RATES ? group_take_rates : group_take_status, live, why);
     memtext_free(&request);
-    group->has_rates = true;
+    group->has_rows[verb] = true;
+    live->singly_ms[verb] += client_now_ms() - begun_ms;
     return err;
 }
 
-/* values: a group, a topic and a partition. NULL: the broker has no numbers, or
- * the query fails. */
-static const struct group_rates *group_find_rates(sqlite3_context *context,
-                                                  sqlite3_value **values)
+/* values: a group, a topic and a partition. NULL: the broker has no row, or the
+ * query fails. */
+static const void *group_find_row(sqlite3_context *context,
+                                  enum group_verb verb, sqlite3_value **values)
 {
     struct group_live *live = sqlite3_user_data(context);
     struct group_facts *group =
@@ -286,12 +348,34 @@ static const struct group_rates *group_find_rates(sqlite3_context *context,
     struct why why = {{0}};
     struct group_key key = {{0}};
 
-    if (group_ask_rates(live, group, &why) != ERR_NONE) {
+    if (!group->has_rows[verb] && !live->has_all[verb] &&
+        group_ask_rows(live, verb, group, &why) != ERR_NONE) {
         sqlite3_result_error(context, why.text, -1);
         return NULL;
     }
-    return map_find(&group->rates, group_key(&key, group_argument(values[1]),
-                                             sqlite3_value_int64(values[2])));
+    return map_find(&group->rows[verb],
+                    group_key(&key, group_argument(values[1]),
+                              sqlite3_value_int64(values[2])));
+}
+
+static const struct group_rates *group_find_rates(sqlite3_context *context,
+                                                  sqlite3_value **values)
+{
+    return group_find_row(context, GROUP_RATES, values);
+}
+
+static void group_call_status(sqlite3_context *context, int count,
+                              sqlite3_value **values)
+{
+    const struct group_status *it =
+        group_find_row(context, GROUP_STATUS, values);
+
+    (void)count;
+    if (it != NULL) {
+        sqlite3_result_text(
+            context, status_names[status_with_trend(it->status, it->trend)], -1,
+            SQLITE_STATIC);
+    }
 }
 
 static void group_call_produced(sqlite3_context *context, int count,
@@ -391,6 +475,7 @@ struct group_live *group_live_open(struct sqlite3 *db,
         {"live_owner", 3, group_call_owner},
         {"live_produced", 3, group_call_produced},
         {"live_consumed", 3, group_call_consumed},
+        {"live_status", 3, group_call_status},
         {"live_view_position", 3, group_call_position},
         {"live_chosen_offset", 3, group_call_chosen},
         {"live_has_left", 2, group_call_has_left},
@@ -414,7 +499,10 @@ void group_live_forget(struct group_live *live)
     void *group;
 
     for (size_t at = 0; map_next(&live->groups, &at, &id, &group);) {
-        map_fini(&((struct group_facts *)group)->rates);
+        for (size_t verb = 0; verb < GROUP_VERBS; verb++) {
+            map_fini(&((struct group_facts *)group)->rows[verb]);
+        }
+        map_fini(&((struct group_facts *)group)->trends);
         map_fini(&((struct group_facts *)group)->owners);
         map_fini(&((struct group_facts *)group)->left);
     }

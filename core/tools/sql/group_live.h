@@ -3,7 +3,9 @@
  *   live_group_state(group_id)   Kafka's word; NULL without a controller
  *   live_group_ids()             a JSON array of the groups that have members
  *   live_produced(group_id, topic, partition), live_consumed(...)
- *                                records a second; NULL where unknown
+ *                                offsets a second; NULL where unknown
+ *   live_status(group_id, topic, partition)
+ *                                see status_core.h; NULL where unknown
  *   live_view_position(group_id, topic, partition)
  *                                see lag_view_position(); NULL for none
  *   live_chosen_offset(group_id, topic, partition)

@@ -16,6 +16,7 @@ enum {
     LIVE_STABLE_OFFSET,
     LIVE_RECORDS_END,
     LIVE_MARKERS_END,
+    LIVE_GAPS_END,
     LIVE_BYTES,
     LIVE_NEWEST_AT,
     LIVE_LAST_READ_AT,
@@ -32,9 +33,9 @@ enum {
     }
 static const struct str live_names[LIVE_COLUMNS] = {
     NAME("log_start"),   NAME("high_watermark"), NAME("last_stable_offset"),
-    NAME("records_end"), NAME("markers_end"),    NAME("bytes"),
-    NAME("newest_at"),   NAME("last_read_at"),   NAME("opened_end"),
-    NAME("lowest_read")};
+    NAME("records_end"), NAME("markers_end"),    NAME("gaps_end"),
+    NAME("bytes"),       NAME("newest_at"),      NAME("last_read_at"),
+    NAME("opened_end"),  NAME("lowest_read")};
 
 /* What live_cells of an unknown value hold. */
 #define LIVE_UNKNOWN INT64_MIN
@@ -72,7 +73,6 @@ struct partition_live {
     size_t asked;
     bool has_all;
     bool has_unknown_lag;
-    bool has_markers;
 };
 
 static struct live_topic *live_add_topic(struct partition_live *live,
@@ -253,14 +253,14 @@ static void live_call(sqlite3_context *context, int count,
     }
 }
 
-/* live_note_markers(): 0 */
-static void live_note_markers(sqlite3_context *context, int count,
+/* live_note_unknown(): NULL */
+static void live_note_unknown(sqlite3_context *context, int count,
                               sqlite3_value **values)
 {
     (void)count;
     (void)values;
-    ((struct partition_live *)sqlite3_user_data(context))->has_markers = true;
-    sqlite3_result_int(context, 0);
+    ((struct partition_live *)sqlite3_user_data(context))->has_unknown_lag =
+        true;
 }
 
 static struct disk *live_disk(struct partition_live *live, int64_t broker_id)
@@ -315,15 +315,10 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
                  db, name, 2, SQLITE_UTF8 | SQLITE_INNOCUOUS,
                  &live->functions[i], live_call, NULL, NULL) == SQLITE_OK);
     }
-    must(sqlite3_create_function(db, "live_note_markers", 0,
+    must(sqlite3_create_function(db, "live_note_unknown", 0,
                                  SQLITE_UTF8 | SQLITE_INNOCUOUS, live,
-                                 live_note_markers, NULL, NULL) == SQLITE_OK);
+                                 live_note_unknown, NULL, NULL) == SQLITE_OK);
     return live;
-}
-
-bool partition_live_has_markers(const struct partition_live *live)
-{
-    return live->has_markers;
 }
 
 bool partition_live_take_unknown_lag(struct partition_live *live)
@@ -342,7 +337,6 @@ void partition_live_forget(struct partition_live *live)
     live->last = NULL;
     live->asked = 0;
     live->has_all = false;
-    live->has_markers = false;
     live->has_unknown_lag = false;
 }
 

@@ -1,11 +1,12 @@
 /* partition_live.h - SQL functions for what partitions are like now.
  *
  * live_high_watermark(topic, partition), live_log_start, live_bytes,
- * live_last_stable_offset, live_records_end, live_markers_end, live_newest_at,
- * live_last_read_at, live_opened_end and live_lowest_read give the member of
- * that name of the broker's row, or NULL where it has none. They ask the broker
- * when they are first called, so a query that does not need them costs nothing:
- * first for the one topic, and for all topics at once when a query needs many.
+ * live_last_stable_offset, live_records_end, live_markers_end, live_gaps_end,
+ * live_newest_at, live_last_read_at, live_opened_end and live_lowest_read give
+ * the member of that name of the broker's row, or NULL where it has none. They
+ * ask the broker when they are first called, so a query that does not need them
+ * costs nothing: first for the one topic, and for all topics at once when a
+ * query needs many.
  */
 #ifndef SQL_PARTITION_LIVE_H
 #define SQL_PARTITION_LIVE_H
@@ -40,10 +41,9 @@ MUST_USE enum err partition_live_range(struct partition_live *live,
                                        struct str topic, int64_t partition,
                                        struct partition_range *out,
                                        struct why *why);
-/* Whether the lag of a partition was unknown since the last call. */
+/* Whether the lag of a partition was unknown since the last call, or the query
+ * has called live_note_unknown(). */
 bool partition_live_take_unknown_lag(struct partition_live *live);
-/* Whether `lag` has called live_note_markers() in this query. */
-bool partition_live_has_markers(const struct partition_live *live);
 /* The next call asks the broker anew. */
 void partition_live_forget(struct partition_live *live);
 /* After the connection was closed. live: NULL is accepted. */

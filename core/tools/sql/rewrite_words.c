@@ -13,7 +13,7 @@ static const char words_of_plugins[] =
 static const char words_of_sources[] =
     "client auto config.lua plugin delete cli broker promote";
 
-/* The first row that matches counts. */
+/* The first row that matches counts. A "+" is a blank within a word. */
 static const struct {
     const char *table; /* a pattern for GLOB */
     const char *column;
@@ -24,6 +24,7 @@ static const struct {
     {"transactions", "state",
      "Empty Ongoing PrepareCommit PrepareAbort CompleteCommit CompleteAbort"},
     {"queue_*", "state", "ready held delayed blocked failed dead"},
+    {"lag_status", "status", "ok new falling+behind stalled stopped"},
     {"brokers", "state", "live stopping fenced"},
     {"mirrors", "state", "copying waiting stopped promoted"},
     {"pipelines", "state", "starting running failing paused waiting"},
@@ -82,7 +83,7 @@ static bool words_are_alike(const char *text, struct str word)
 {
     for (size_t at = 0;; at++, text++) {
         text += strspn(text, "_- ");
-        at += at < word.len && (word.ptr[at] == '_' || word.ptr[at] == '-');
+        at += at < word.len && strchr("_- ", word.ptr[at]) != NULL;
         if (at == word.len || tolower((unsigned char)*text) !=
                                   tolower((unsigned char)word.ptr[at])) {
             return at == word.len && *text == '\0';
@@ -97,8 +98,12 @@ void words_compare(struct rewrite *r, const struct term *term,
     const char *at = term->type.words;
 
     while (text != NULL && at != NULL && *at != '\0' && !r->has_collation) {
-        struct str word = str_sub(at, strcspn(at, " "));
+        struct str word = arena_str(r->arena, str_sub(at, strcspn(at, " ")));
+        char *blank = strchr(word.ptr, '+');
 
+        if (blank != NULL) {
+            *blank = ' ';
+        }
         if (words_are_alike(text, word) && !str_eq(word, str_of(text))) {
             rewrite_warn(r, arena_printf(r->arena,
                                          "this column never has the value "

@@ -23,6 +23,7 @@
 #include "tools/sql/partition_live.h"
 #include "tools/sql/patterns.h"
 #include "tools/sql/permit.h"
+#include "tools/sql/records_count.h"
 #include "tools/sql/records_json.h"
 #include "tools/sql/records_time.h"
 #include "tools/sql/rewrite.h"
@@ -49,6 +50,7 @@ struct sql {
     const struct sql_source *source;
     struct partition_live *partitions;
     struct group_live *groups;
+    struct records_count *counts;
     struct history_live *history;
     struct lag_reader *lag_history;
     struct configs_live *configs;
@@ -207,6 +209,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
     records.source = sql->source;
     records.partitions = sql->partitions;
     records_time_register(sql->db, &records);
+    sql->counts = records_count_open(sql->db, &records);
     /* What does not fit into the memory fails, and fills no disk. This pragma
      * drops all temporary tables, so it comes first. */
     if (sqlite3_exec(sql->db, "pragma temp_store = memory", NULL, NULL, NULL) !=
@@ -310,6 +313,7 @@ void sql_close(struct sql *sql)
     if (sql != NULL) {
         json_field_fini(&sql->json);
         sqlite3_close(sql->db);
+        records_count_close(sql->counts);
         partition_live_close(sql->partitions);
         group_live_close(sql->groups);
         history_live_close(sql->history);
@@ -465,10 +469,8 @@ void sql_warn(const struct sql *sql,
              "no leader answers for some partitions, so their lag is NULL and "
              "sums of lag may be too low; see `tidemark cluster status`");
     }
-    if (partition_live_has_markers(sql->partitions)) {
-        warn(SQL_WARNING_MARKERS,
-             "lag counts offsets, and transactions use some for their "
-             "markers and aborted records, so fewer records may wait");
+    if (records_count_note(sql->counts, &note)) {
+        warn(SQL_WARNING_MARKERS, note.text);
     }
     if (sql->filter != NULL && filter_hides_all(sql->filter, &note)) {
         warn(SQL_WARNING_RIGHTS, note.text);
@@ -547,6 +549,7 @@ static void sql_end(struct sql *sql)
         (void)sqlite3_exec(sql->stored, "rollback", NULL, NULL, NULL);
         filter_forget(sql->filter);
     }
+    records_count_forget(sql->counts);
     partition_live_forget(sql->partitions);
     group_live_forget(sql->groups);
     history_live_forget(sql->history);

@@ -32,6 +32,7 @@ ANSWERS = {
     "Which groups are behind, by how much, and since when?": [
         {"group_id": "billing", "topic": "orders", "records": 3,
          "since_at": Something()}],
+    "Which readers are in trouble?": [],  # test_lag_status.py
     "Is lag growing, and when will it be gone?": [
         {"group_id": "billing", "records": 3, "gone_at": None}],
     "Which groups have no consumers, or have lost records?": [

@@ -122,12 +122,12 @@ def test_commands_and_sql_tell_when_lag_counts_markers(start_broker):
           Producer(broker.bootstrap, "id") as producer):
         create(raw, "t")
         producer.init()
-        for _ in range(3):
+        for _ in range(30):
             producer.send("t", b"x")
             producer.commit()
         producer.await_markers()
         append(raw, "t", batch([b"x"]))
-        for group, offset, warns in (("after", 6, False), ("before", 0, True)):
+        for group, offset, warns in (("after", 60, False), ("before", 0, True)):
             assert commit(raw, group, "t", offset) == 0
             listed = command("group", "list", "--server", broker.bootstrap)
             assert ("markers" in listed.stderr) == warns
