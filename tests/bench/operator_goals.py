@@ -18,6 +18,7 @@ from results import Row, above, expect, progress, spread
 
 TOPICS = 10_000 // SHRINK
 GROUPS, PARTITIONS, BATCHES = 1000 // SHRINK, 100, 20
+RECORDS = 1_000_000 // SHRINK
 LIMIT_S = 300
 
 
@@ -77,6 +78,29 @@ def behind(broker: growth.Broker) -> float:
     return seconds
 
 
+def status(broker: growth.Broker) -> float:
+    lag(broker)
+    seconds, lines = timed(
+        broker, "sql", "--csv",
+        "select count(status), sum(records) from lag_status")
+    unread = sum(BATCHES - i % BATCHES for i in range(GROUPS)) * PARTITIONS
+    expect(lines[1:], [f"{GROUPS * PARTITIONS},{unread}"])
+    return seconds
+
+
+def count(broker: growth.Broker) -> float:
+    """Batches of 16 KiB, as Java's producer fills them by default."""
+    ask.create_topic(broker.port, "t", {}, 1)
+    subprocess.run(["kcat", "-P", "-b", f"127.0.0.1:{broker.port}", "-t", "t",
+                    "-X", "batch.size=16384"], check=True, timeout=LIMIT_S,
+                   input=(b"x" * 100 + b"\n") * RECORDS)
+    ask.commit_to_all(broker.port, "g", "t", 1, 0)
+    seconds, lines = timed(broker, "sql", "--csv",
+                           "select records from lag_status")
+    expect(lines[1:], [str(RECORDS)])
+    return seconds
+
+
 def write(producer: produce.Producer, data: bytes) -> float:
     """The seconds for 20,000 requests, 50 of them in flight."""
     began = time.monotonic()
@@ -113,6 +137,8 @@ GOALS = {
     "apply": (f"`apply` of {TOPICS:,} new topics", apply, 4),
     "lag": (f"lag of {GROUPS:,} groups with {PARTITIONS} partitions", lag, 0.1),
     "behind": ("the same with `behind_ms`", behind, 0.2),
+    "status": ("the same for `status` and `records`", status, 1),
+    "count": (f"`records` of a group that is {RECORDS:,} behind", count, 0.2),
     "scan": ("1 s of producing, beside a scan of `records`", scan, 1.1),
 }
 

@@ -185,7 +185,8 @@ static void a_change_among_many_ranges_writes_few_rows(void **state)
     for (int64_t i = 0; i < MANY; i++) {
         r.first = r.last = i * STRIDE % MANY * 2;
         assert_int_equal(advance(&c, INT64_C(2) * MANY), ERR_NONE);
-        assert_in_range(rows_count(&w.rows), 3, 4);
+        /* The first changes also store the reader's patience. */
+        assert_in_range(rows_count(&w.rows), 3, i < 12 ? 5 : 4);
         rows_clear(&w.rows, SIZE_MAX);
     }
     assert_int_equal(w.state.offsets.queue_ranges, MANY);
