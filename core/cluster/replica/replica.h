@@ -336,6 +336,8 @@ int64_t replica_records_end(struct replica *replica, int64_t end);
 /* The same for the last stable offset at this wall time, or a little earlier.
  * Offsets from before it began to lead count for any time. */
 int64_t replica_records_end_at(struct replica *replica, int64_t at_ms);
+/* The last stable offset when it began to lead. */
+int64_t replica_led_from(const struct replica *replica);
 /* The size of its .log files. */
 uint64_t replica_bytes(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);

@@ -18,6 +18,7 @@ void replica_start_arrivals(struct replica *replica)
     meter_start(&replica->rate, env_now_ms(replica->env));
     replica->rate_end = log_end_offset(replica->log);
     atomic_store(&replica->arrived_end, stable_end);
+    atomic_store(&replica->led_from, stable_end);
     must(pthread_mutex_lock(&replica->arrivals_lock) == 0);
     mem_free(replica->arrivals);
     replica->arrivals = NULL;
@@ -61,4 +62,9 @@ void replica_note_arrivals(struct replica *replica)
         atomic_store_explicit(&replica->arrived_end, stable_end,
                               memory_order_release);
     }
+}
+
+int64_t replica_led_from(const struct replica *replica)
+{
+    return atomic_load(&replica->led_from);
 }

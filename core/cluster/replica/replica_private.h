@@ -131,9 +131,10 @@ struct replica {
     int64_t rate_end;  /* the owner loop's */
     _Atomic int64_t arrived_end; /* the last stable offset at the next time */
     _Atomic int64_t last_arrival_ms; /* 0: none since it began to lead */
-    pthread_mutex_t arrivals_lock;   /* guards the next two */
-    struct arrival first_arrival;    /* the offsets from before that */
-    struct arrivals *arrivals;       /* owned; NULL until it has a mark */
+    _Atomic int64_t led_from; /* the last stable offset at that beginning */
+    pthread_mutex_t arrivals_lock; /* guards the next two */
+    struct arrival first_arrival;  /* the offsets from before that */
+    struct arrivals *arrivals;     /* owned; NULL until it has a mark */
     /* A bit for each loop that waits for the high watermark, or for the last
      * stable offset. */
     _Atomic uint32_t interest;

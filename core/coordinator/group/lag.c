@@ -106,6 +106,7 @@ int64_t lag_view_position(const struct controller *controller,
     }
     next = offset != NULL ? offset->offset
                           : MAX(replica_start_offset(replica), place->first);
+    next = MAX(next, place->at_least);
     position = view_skips_position(replicas_view_skips(replicas), &at, next);
     return position > next ? position : -1;
 }
@@ -315,8 +316,9 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
                                                  p.offset->queue == NULL))) {
         p.position = lag_view_position(
             walk->controller, walk->replicas,
-            &(struct lag_view_place){walk->group_ids[walk->at - 1],
-                                     place->topic_id, place->partition, 0});
+            &(struct lag_view_place){.group_id = walk->group_ids[walk->at - 1],
+                                     .view_id = place->topic_id,
+                                     .partition = place->partition});
     }
     return p;
 }

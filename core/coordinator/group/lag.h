@@ -65,7 +65,8 @@ struct lag_view_place {
     struct str group_id;
     struct uuid view_id;
     int32_t partition;
-    int64_t first; /* where it has begun, if it has no offset; may be 0 */
+    int64_t first;    /* where it has begun, if it has no offset; may be 0 */
+    int64_t at_least; /* it is taken to have read up to here; may be 0 */
 };
 
 /* Control loop. Several clients commit only behind the last record that a view

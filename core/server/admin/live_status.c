@@ -46,6 +46,25 @@ static int64_t status_queue_position(struct live_status *live,
     return stats->states[QUEUE_BLOCKED] > 0 ? stats->start : stats->next;
 }
 
+/* A new leader does not know what the former one has skipped in a view. So a
+ * reader counts as up to date while this one has only skipped records. */
+static int64_t status_consumer_position(const struct live_status *live,
+                                        const struct status_reader *reader,
+                                        const struct lag_rates *p)
+{
+    const struct topic *topic = topics_find(&reader->state->topics, p->topic);
+    struct lag_view_place place = {.group_id = p->group_id,
+                                   .view_id = topic->id,
+                                   .partition = p->partition,
+                                   .at_least = replica_led_from(p->replica)};
+
+    if (!topic_is_view(topic) || status_has_left(reader)) {
+        return p->next;
+    }
+    return MAX(p->next, lag_view_position(live->walk.controller,
+                                          live->walk.replicas, &place));
+}
+
 /* keep_order holds readers at its barrier, and releases the later records all
  * at once. */
 static bool status_is_held(const struct status_reader *reader,
@@ -66,7 +85,8 @@ static enum status_unread status_find_unread(struct live_status *live,
                                              const struct lag_rates *p)
 {
     bool is_queue = p->offset != NULL && p->offset->queue != NULL;
-    int64_t position = MAX(is_queue ? status_queue_position(live, p) : p->next,
+    int64_t position = MAX(is_queue ? status_queue_position(live, p)
+                                    : status_consumer_position(live, reader, p),
                            replica_start_offset(p->replica));
     int64_t old_ms = reader->now_ms - status_patience_ms(reader);
 

@@ -84,7 +84,7 @@ bool queue_backlog_read(const struct admin_call *call,
         stats->start = stats->next = replica_start_offset(replica);
         return lag_queue_starts_first(
             controller, &(struct lag_view_place){report->group_id, id,
-                                                 report->partition, 0});
+                                                 report->partition, 0, 0});
     }
     stats->start = offset->offset;
     stats->next = offset->queue->next;

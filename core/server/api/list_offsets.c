@@ -317,7 +317,7 @@ static void list_offsets_locate_run(struct call *call)
             item->found.offset = lag_view_position(
                 node->controller, node->replicas,
                 &(struct lag_view_place){list->body.group_id, item->view_id,
-                                         item->out->partition_index, 0});
+                                         item->out->partition_index, 0, 0});
         }
     }
     call_return(call);

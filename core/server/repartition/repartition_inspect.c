@@ -81,7 +81,7 @@ static int64_t inspect_position(const struct repartition_inspection *look,
                lag_view_position(
                    options->controller, options->replicas,
                    &(struct lag_view_place){group_id, reader->place.topic_id,
-                                            partition, unread}));
+                                            partition, unread, 0}));
 }
 
 /* A group that has never had a member may read only some of the partitions. */

@@ -10,6 +10,8 @@ import group_calls
 import share
 from cluster import until
 from consumers import assignment
+from ordering import FIXED, Applying, barrier, fixed
+from pipelines import Operator
 from retention import set_clock, spawn_with_clock
 from txn import Producer
 
@@ -295,3 +297,46 @@ def test_queues_and_pipelines(world):
                 "tidemark.pipeline.p": "stopped",
             }
         )
+
+
+def test_a_reader_of_a_view_is_ok_with_a_new_leader(world):
+    """It has committed behind its last record, and has fetched on since."""
+    node = world.cluster[1]
+    world.cluster.configure(
+        'views = { v = { from = "t", where = { ["value.a"] = 1 } } }'
+    )
+    node.cli("apply", "--yes")
+    world.cluster.produce("t", [b'{"a":1}', b"{}", b"{}"])
+    with node.connect() as raw:
+        assert calls.commit(raw, "g", "v", 1) == 0
+    node.stop()
+    world.restart(node)
+    for value, status in (b"{}", "ok"), (b'{"a":1}', "stopped"):
+        world.cluster.produce("t", [value])
+        with node.connect() as raw:
+            assert calls.fetch(raw, "v", 3)["ErrorCode"] == 0
+        world.wait(200)
+        world.expect(g=status)
+
+
+def test_the_barrier_of_keep_order_stalls_only_the_awaited(world, tmp_path):
+    site = Operator(tmp_path, world.cluster[1].data)
+    site.apply(fixed("t", 0), fixed=FIXED)
+    world.send()
+    for group in "good", "hangs":
+        world.join(group)
+        world.commit(group, 0)
+    with Applying(tmp_path, site.data, fixed("t", 1), "apply", "--wait", "1h"):
+        barrier(site, "t", "rehearse", ["good", "hangs"])
+        world.send(2)
+        world.commit("good", 3)
+        world.commit("hangs", 1)
+        barrier(site, "t", "drain", ["hangs"])
+        world.send()
+        world.commit("good", 0, 1)
+        world.wait(200)
+        stalled = "select group_id from lag_status where status = 'stalled'"
+        troubled = stalled.replace("= 'stalled'", "not in ('ok', 'new')")
+        assert world.rows("select 1 from lag where group_id = 'good' and lag")
+        assert world.rows(stalled) == [("hangs",)]
+        assert ("good",) not in world.rows(troubled)

@@ -11,6 +11,7 @@ from commands import Cli, doctor
 from lag_samples import query
 from mirrors import Site, setting
 from records import batch
+from secure import BOSS, running
 from sql_command import tuples
 from txn import Producer
 from waiting import until
@@ -192,3 +193,25 @@ def test_a_promotion_stops_the_groups_of_the_source(tmp_path, start_broker):
     until(lambda: tuples(new.broker, status) == [("ok", 2)])
     new.run("mirror", "promote", "old", "--yes")
     assert tuples(new.broker, status) == [("stopped", 2)]
+
+
+def test_a_remote_user_gets_its_rows_and_counts_only_readable_views(tmp_path):
+    config = tmp_path / "config.lua"
+    config.write_text(
+        'topics = { t = {}, secret = {} } views = { v = { from = "t" }, '
+        'mine = { from = "t" } }'
+    )
+    with running(CONFIG=str(config)) as secure, secure.connect(BOSS) as raw:
+        append(raw, "t", batch([b"x"] * 3))
+        for topic in "t", "secret", "v", "mine":
+            for group in "g", "hidden":
+                assert commit(raw, group, topic, 0) == 0
+        secure.add_user("ann", "--read", "mine", "--group", "g")
+        for topic in "t", "v":
+            secure.run("acl", "allow", "User:ann", "describe", "--topic", topic)
+        found = secure.remote("ann").rows("select * from lag_status order by 2")
+    assert [tuple(row.values()) for row in found] == [
+        ("g", "mine", 0, "ok", 3),
+        ("g", "t", 0, "ok", 3),
+        ("g", "v", 0, "ok", None),
+    ]
