@@ -61,6 +61,9 @@ int main(int argc, char **argv)
     if (job_lag_is_meant(argc, argv)) {
         return job_lag_main();
     }
+    if (job_alerts_is_meant(argc, argv)) {
+        return job_alerts_main();
+    }
     if (worker_is_meant(argc, argv)) {
         return worker_main();
     }

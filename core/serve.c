@@ -244,7 +244,7 @@ static int serve_check(const struct args *args)
         return ARGS_FAILED;
     }
     printf(
-        "%s: %zu listener%s, %zu topic%s%s%s%s, data in %s\n",
+        "%s: %zu listener%s, %zu topic%s%s%s%s%s, data in %s\n",
         settings->config_path == NULL
             ? "good, without a config.lua"
             : arena_printf(args->arena, "%s: good", settings->config_path).ptr,
@@ -253,6 +253,7 @@ static int serve_check(const struct args *args)
         serve_count(args->arena, settings->view_count, "view"),
         serve_count(args->arena, settings->pipeline_count, "pipeline"),
         serve_count(args->arena, settings->subject_count, "subject"),
+        serve_count(args->arena, settings->alert_count, "alert"),
         settings->node.data_dir);
     settings_free(settings);
     return ARGS_DONE;

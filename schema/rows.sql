@@ -495,3 +495,21 @@ values (?, ?, ?, ?);
 
 -- BARRIER_READERS_DELETE: barrier_readers delete
 delete from barrier_readers where topic = ?;
+
+-- ALERT_RULE_PUT: alert_rules put
+insert or replace into alert_rules values (?, ?, ?, ?, ?);
+
+-- ALERT_RULE_DELETE: alert_rules delete
+delete from alert_rules where name = ?;
+
+-- DELETED_ALERT_PUT: deleted_alerts put
+insert or replace into deleted_alerts values (?, ?);
+
+-- DELETED_ALERT_DELETE: deleted_alerts delete
+delete from deleted_alerts where name = ?;
+
+-- ALERT_PUT: alerts put
+insert into alerts values (?, ?, ?, ?, ?, ?);
+
+-- ALERTS_DELETE: alerts delete
+delete from alerts where name = ?;

@@ -53,3 +53,29 @@ create table offset_progress (
     is_reset integer not null,
     primary key (group_id, topic, partition)
 ) without rowid;
+
+-- The alerts of config.lua.
+create table alert_rules (
+    name text primary key,
+    sql text not null,
+    every_ms integer not null,
+    after_ms integer not null,
+    log_index integer not null
+) without rowid;
+
+-- The last deletions, so that an older config.lua does not undo them.
+create table deleted_alerts (
+    name text primary key,
+    log_index integer not null
+) without rowid;
+
+-- The rows that their queries have found, and the queries that fail.
+create table alerts (
+    name text not null,
+    labels text not null,
+    value numeric,
+    state text not null,
+    since integer not null,
+    error text,
+    primary key (name, state, labels)
+) without rowid;

@@ -655,6 +655,7 @@ void reconcile_start(const struct reconcile_options *options)
 
     reconcile->options = *options;
     if (options->occasion != RECONCILE_AUTO_CREATE) {
+        reconcile_append_alerts(&reconcile->options);
         reconcile_watch_exposure(&reconcile->options);
     }
     reconcile->env = loop_env(controller_loop(options->controller));

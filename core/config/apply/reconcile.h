@@ -17,6 +17,7 @@ struct reconcile_result {
     size_t views;        /* that were created or have changed */
     size_t pipelines;    /* likewise */
     size_t schemas;      /* versions, levels and modes that were stored */
+    size_t alerts;       /* that were created or have changed */
     size_t rights;       /* items of security that have changed */
     /* The next feature level that some declarations wait for; 0: none. */
     int32_t awaited_level;

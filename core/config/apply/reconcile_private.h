@@ -86,6 +86,9 @@ void reconcile_policy_start(const struct reconcile_options *options,
 void reconcile_policy_start_early(const struct reconcile_options *options,
                                   const struct map *changed);
 
+/* reconcile_alerts.c: makes options->done first store the alerts. */
+void reconcile_append_alerts(struct reconcile_options *options);
+
 /* reconcile_exposure.c: makes options->done first log the new readers of hidden
  * data. Call it before the first change. */
 void reconcile_watch_exposure(struct reconcile_options *options);

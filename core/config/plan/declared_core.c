@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/fingerprint.h"
 #include "config/plan/policy_core.h"
+#include "config/settings/settings_alerts.h"
 #include "config/settings/settings_schemas.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -274,6 +275,18 @@ static void declared_add_subject(struct declared_builder *builder,
     declared_add(builder, subject->name, DECLARED_SUBJECT_MODE, mode);
 }
 
+static void declared_add_alert(struct declared_builder *builder,
+                               const struct alert_rule *rule)
+{
+    uint64_t hash = 0;
+
+    fingerprint_text(&hash, rule->sql);
+    fingerprint_int(&hash, rule->every_ms);
+    fingerprint_int(&hash, rule->after_ms);
+    declared_add(builder, rule->name, DECLARED_ALERT,
+                 str_is_null(rule->sql) ? DECLARED_ABSENT : hash);
+}
+
 static void declared_add_policy(struct declared_builder *builder,
                                 const struct wanted_item *item)
 {
@@ -401,6 +414,9 @@ struct declared declared_next(const struct declared *before,
     }
     for (size_t i = 0; i < settings->subject_count; i++) {
         declared_add_subject(&builder, &settings->subjects[i]);
+    }
+    for (size_t i = 0; i < settings->alert_count; i++) {
+        declared_add_alert(&builder, &settings->alerts[i].rule);
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
                          settings->assignors, STR_NULL);

@@ -3,10 +3,10 @@
  *
  * A declaration is a topic (partitions, replication factor and configs), its
  * partitioner, its shadow, its serializers, a view with its serializers, the
- * assignors of all groups, or one item of security. Leaving the file is an edit
- * too, if it revokes a right. Each has a fingerprint, and the index of the
- * metadata at which the broker first read it with that fingerprint. A change
- * with a higher index is newer than the file. Pure; any thread. */
+ * assignors of all groups, an alert, or one item of security. Leaving the file
+ * is an edit too, if it revokes a right. Each has a fingerprint, and the index
+ * of the metadata at which the broker first read it with that fingerprint. A
+ * change with a higher index is newer than the file. Pure; any thread. */
 #ifndef PLAN_DECLARED_CORE_H
 #define PLAN_DECLARED_CORE_H
 
@@ -24,6 +24,7 @@ enum declared_part {
     DECLARED_ITEM_SOURCE,      /* of its first plugin; the others follow */
     DECLARED_SHADOW = 1 << 16, /* behind all items */
     DECLARED_SHADOW_SOURCE,
+    DECLARED_ALERT,
     /* Of security, with wanted_key() in place of the topic's name. */
     DECLARED_POLICY = 1 << 17, /* whether the file has the item */
     DECLARED_POLICY_VALUE,     /* the mode, a password, or rates */

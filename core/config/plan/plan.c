@@ -24,6 +24,20 @@ void plan_add_subjects(struct plan *plan, const struct plan_input *input,
         input->settings->strict ? counts[SUBJECT_BLOCKED] : 0;
 }
 
+void plan_add_alerts(struct plan *plan, const struct plan_input *input,
+                     struct alert_plan alerts)
+{
+    size_t blocked = alert_plan_count(&alerts, ALERT_BLOCKED);
+
+    plan->alerts = alerts;
+    plan->kinds[PLAN_ERROR] += alert_plan_count(&alerts, ALERT_ERROR);
+    plan->blocked += blocked;
+    if (input->settings->strict) {
+        plan->blocked_alerts = blocked;
+        plan->strays += alert_plan_count(&alerts, ALERT_UNMANAGED);
+    }
+}
+
 struct settings_owner plan_item_owner(const struct plan_item *item)
 {
     switch (item->resource) {

@@ -9,6 +9,7 @@
 #define PLAN_PLAN_H
 
 #include "metadata/state/state_core.h"
+#include "config/plan/alert_plan_core.h"
 #include "config/plan/policy_core.h"
 #include "config/plan/subjects.h"
 #include "config/settings/settings.h"
@@ -367,10 +368,12 @@ struct plan {
     size_t blocked_deletions; /* and those that delete a topic, if strict */
     size_t blocked_users;     /* the same for a user */
     size_t blocked_subjects;  /* and for a subject */
+    size_t blocked_alerts;    /* and for an alert */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
     struct policy_plan policy;     /* set by plan_look_at_policy() */
     struct subjects_plan subjects; /* set by plan_add_subjects() */
+    struct alert_plan alerts;      /* set by plan_add_alerts() */
     size_t
         strays; /* unmanaged items that strict = true counts as differences */
     struct arena arena; /* private */
@@ -381,6 +384,8 @@ static inline bool plan_has_changes(const struct plan *plan)
 {
     return plan->count > plan->kinds[PLAN_UNMANAGED] ||
            plan->subjects.count > plan->subjects.counts[SUBJECT_NOTE] ||
+           plan->alerts.count >
+               alert_plan_count(&plan->alerts, ALERT_UNMANAGED) ||
            policy_count_changes(&plan->policy) > 0 || plan->blocked > 0;
 }
 
@@ -389,6 +394,9 @@ struct plan *plan_new(const struct plan_input *input);
 /* Adds the differences that subjects_compare() has found, and borrows them. */
 void plan_add_subjects(struct plan *plan, const struct plan_input *input,
                        struct subjects_plan subjects);
+/* The same for alert_plan_compare(). */
+void plan_add_alerts(struct plan *plan, const struct plan_input *input,
+                     struct alert_plan alerts);
 /* plan: NULL is accepted. */
 void plan_free(struct plan *plan);
 

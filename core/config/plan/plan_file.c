@@ -6,7 +6,8 @@
  *    "seen":{"TOPIC":"SHA256"},
  *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
  *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}],
- *    "blocked_subjects":0,"subjects":[{...}]}
+ *    "blocked_subjects":0,"subjects":[{...}],"blocked_alerts":0,
+ *    "alerts":[{...}]}
  *
  * The checksum finds damage. It does not stop somebody who may write the file.
  */
@@ -18,6 +19,7 @@
 #include "base/mem.h"
 #include "base/memtext.h"
 #include "base/text.h"
+#include "config/plan/alert_plan_write.h"
 #include "config/plan/plan_json.h"
 #include "config/plan/plan_print.h"
 #include "config/plan/plan_steps.h"
@@ -32,8 +34,9 @@
 
 #define FILE_MARK   "tidemark plan "
 #define FILE_FORMAT FILE_MARK "2 "
-/* Begins the name of a subject in "seen". No topic's name has a blank. */
+/* These begin names in "seen". No topic's name has a blank. */
 #define FILE_SUBJECT "subject "
+#define FILE_ALERT   "alert "
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
@@ -107,6 +110,15 @@ static void file_hash_subject(const struct registry *registry, struct str name,
     memtext_free(&text);
 }
 
+/* An alert needs no hash: the index of its last change tells its versions
+ * apart. */
+static int64_t file_alert_index(const struct state *state, struct str name)
+{
+    const struct alert *alert = alerts_find(&state->alerts, name);
+
+    return alert == NULL ? 0 : alert->index;
+}
+
 static bool file_starts(struct str text, struct str start)
 {
     return text.len >= start.len && memcmp(text.ptr, start.ptr, start.len) == 0;
@@ -172,6 +184,7 @@ static void file_write_printed(struct json *body, const struct plan *plan,
         plan_json_write(&plan->items[i], text.out);
         fputc('\n', text.out);
     }
+    alert_plan_write_json(&plan->alerts, text.out);
     policy_json_write(&plan->policy, text.out);
     file_write_member(body, "json", &text);
     arena_reset(&arena);
@@ -215,6 +228,14 @@ static void file_write_seen(struct json *body, const struct plan_input *input)
         file_hash_subject(input->state->registry, name, hash);
         jsonwrite_new_line(&seen);
         JSON_ADD(&seen, JSON_WORD(key, hash));
+        mem_free(key);
+    }
+    for (size_t i = 0; i < settings->alert_count; i++) {
+        struct str name = settings->alerts[i].rule.name;
+        char *key = mem_printf(FILE_ALERT "%s", name.ptr);
+
+        jsonwrite_new_line(&seen);
+        JSON_ADD(&seen, JSON_NUMBER(key, file_alert_index(input->state, name)));
         mem_free(key);
     }
     jsonwrite_end(&seen);
@@ -335,6 +356,7 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
         JSON_BOOL("force", input->force),
         JSON_NUMBER("blocked_users", plan->blocked_users),
         JSON_NUMBER("blocked_subjects", plan->blocked_subjects),
+        JSON_NUMBER("blocked_alerts", plan->blocked_alerts),
         JSON_NUMBER("early_policy", plan->policy.early_count));
 
     file_write_printed(&body, plan, title);
@@ -342,6 +364,7 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
     file_write_steps(&body, plan);
     file_write_policy(&body, &plan->policy, input);
     subjects_write_steps(&plan->subjects, &body);
+    alert_plan_write_steps(&plan->alerts, &body);
     jsonwrite_end(&body);
     return file_finish(&text);
 }
@@ -491,6 +514,7 @@ static bool file_read_body(struct str body, struct plan_file *out)
 
     if (jsontree_parse(body, arena, &root, &why) != ERR_NONE ||
         !subjects_read_steps(root, arena, &out->plan.subjects) ||
+        !alert_plan_read_steps(root, arena, &out->plan.alerts) ||
         policy_json_read_steps(jsontree_member(root, "policy"), arena,
                                &out->plan.policy, &why) != ERR_NONE) {
         return false;
@@ -511,6 +535,8 @@ static bool file_read_body(struct str body, struct plan_file *out)
         (size_t)MAX(jsontree_number(root, "blocked_users"), 0);
     out->plan.blocked_subjects =
         (size_t)MAX(jsontree_number(root, "blocked_subjects"), 0);
+    out->plan.blocked_alerts =
+        (size_t)MAX(jsontree_number(root, "blocked_alerts"), 0);
     out->is_forced = jsontree_member(root, "force")->whole != 0;
     out->seen = jsontree_member(root, "seen");
     steps = jsontree_member(root, "steps");
@@ -581,6 +607,21 @@ enum err plan_file_read(const char *path, struct plan_file *out,
     return err;
 }
 
+/* seen: a member whose name begins with FILE_ALERT. */
+static enum err file_check_alert(const struct jsontree *seen,
+                                 const struct state *state, struct why *why)
+{
+    struct str name = str_sub(seen->name.ptr + strlen(FILE_ALERT),
+                              seen->name.len - strlen(FILE_ALERT));
+
+    return seen->whole == file_alert_index(state, name)
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID,
+                         "the saved plan is stale: alert \"%.*s\" has changed "
+                         "since; run `tidemark plan --out` again",
+                         STR_ARG(name));
+}
+
 enum err plan_file_check(const struct plan_file *file,
                          const struct state *state, struct why *why)
 {
@@ -604,6 +645,12 @@ enum err plan_file_check(const struct plan_file *file,
         size_t start = is_subject ? strlen(FILE_SUBJECT) : 0;
         struct str name = str_sub(at->name.ptr + start, at->name.len - start);
 
+        if (file_starts(at->name, STR_LIT(FILE_ALERT))) {
+            if (file_check_alert(at, state, why) != ERR_NONE) {
+                return ERR_INVALID;
+            }
+            continue;
+        }
         if (is_subject) {
             file_hash_subject(state->registry, name, hash);
         } else {

@@ -5,6 +5,7 @@
 #include "config/plan/plan_print.h"
 
 #include "base/streams.h"
+#include "config/plan/alert_plan_write.h"
 #include "config/plan/plan_private.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_text.h"
@@ -18,6 +19,7 @@ enum {
 struct print_line {
     struct plan_line line;
     struct str details; /* whole lines; may be null */
+    bool has_own_details; /* they are printed even if another line has them */
     size_t repeats;     /* further topics with this error */
     struct print_line *next;
 };
@@ -129,7 +131,7 @@ static void print_details(struct printer *p, struct print_line *line, FILE *out)
 {
     const struct print_line *first = map_find(&p->details, line->details);
 
-    if (first == NULL) {
+    if (first == NULL || line->has_own_details) {
         (void)map_put(&p->details, line->details, line);
         fprintf(out, "%.*s", STR_ARG(line->details));
     } else {
@@ -231,6 +233,34 @@ static void print_take_subject(struct printer *p, struct print_group *group,
     }
 }
 
+static void print_take_alerts(struct printer *p, const struct alert_plan *plan)
+{
+    static const char marks[ALERT_ACTIONS + 1] = "-+~-!?";
+    struct print_group *group = ARENA_NEW(&p->arena, struct print_group);
+    struct arena *arena = &p->arena;
+
+    *p->end = group;
+    p->end = &group->next;
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct alert_item *item = &plan->items[i];
+        struct str what =
+            arena_printf(arena, "alert %.*s", STR_ARG(item->rule.name));
+
+        print_append(p, group, marks[item->action], what,
+                     alert_plan_text(item, arena));
+        group->last->details = alert_plan_details(item, arena);
+        group->last->has_own_details = true;
+        if (item->action == ALERT_BLOCKED) {
+            group->last->line.note = STR_LIT("[needs --allow-delete]");
+        }
+        if (!str_is_null(item->warning)) {
+            print_append(p, group, PLAN_MARK_WARNING, what,
+                         value_escape(arena, arena_printf(arena, "warning: %s",
+                                                          item->warning.ptr)));
+        }
+    }
+}
+
 /* Security is the last group. */
 static void print_take_policy(struct printer *p,
                               const struct policy_plan *policy)
@@ -279,6 +309,7 @@ void plan_print(const struct plan *plan, bool has_colours, FILE *out)
     for (size_t i = 0; i < plan->count; i++) {
         print_list_group(&p, plan->items[i].name);
     }
+    print_take_alerts(&p, &plan->alerts);
     print_take_policy(&p, &plan->policy);
     for (struct print_group *group = p.first; group; group = group->next) {
         for (struct print_line *at = group->first; at; at = at->next) {

@@ -592,21 +592,25 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
     const size_t *kinds = plan->kinds;
     const size_t *policy = plan->policy.counts;
     const size_t *subjects = plan->subjects.counts;
+    const struct alert_plan *alerts = &plan->alerts;
     const struct {
         size_t count;
         const char *text;
     } parts[] = {
         {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD] +
-             subjects[SUBJECT_CREATE],
+             subjects[SUBJECT_CREATE] + alert_plan_count(alerts, ALERT_CREATE),
          "to create"},
         {plan_count_changed(plan) + policy[POLICY_CHANGE] +
-             subjects[SUBJECT_CHANGE],
+             subjects[SUBJECT_CHANGE] + alert_plan_count(alerts, ALERT_CHANGE),
          "to change"},
-        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE] + subjects[SUBJECT_DELETE],
+        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE] + subjects[SUBJECT_DELETE] +
+             alert_plan_count(alerts, ALERT_DELETE),
          "to delete"},
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},
-        {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED], "unmanaged"},
+        {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED] +
+             alert_plan_count(alerts, ALERT_UNMANAGED),
+         "unmanaged"},
         {plan->subjects.outdated, plan->subjects.outdated == 1
                                       ? "subject ahead of the file"
                                       : "subjects ahead of the file"},

@@ -214,3 +214,19 @@ enum reconcile_action reconcile_select_policy(enum reconcile_occasion occasion,
     }
     return age <= rule->lineup ? RECONCILE_RUN : rule->otherwise;
 }
+
+enum reconcile_action reconcile_select_alert(enum reconcile_occasion occasion,
+                                             const struct alert_item *item,
+                                             const struct declared *declared)
+{
+    uint64_t since = declared_since(declared, item->rule.name, DECLARED_ALERT);
+    enum reconcile_age age = item->index == 0 ? RECONCILE_UNSET
+                             : since >= (uint64_t)item->index
+                                 ? RECONCILE_EDITED
+                                 : RECONCILE_OUTDATED;
+
+    return item->action == ALERT_CREATE || item->action == ALERT_CHANGE
+               ? reconcile_select(occasion, PLAN_PIPELINE,
+                                  item->action == ALERT_CREATE, age)
+               : reconcile_rules[occasion].otherwise;
+}

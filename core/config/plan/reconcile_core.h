@@ -44,4 +44,9 @@ bool reconcile_policy_is_edited(const struct auth_change *change,
                                 const struct declared *declared,
                                 int64_t auth_version);
 
+/* An alert follows the rules of a pipeline. Only an apply deletes it. */
+enum reconcile_action reconcile_select_alert(enum reconcile_occasion occasion,
+                                             const struct alert_item *item,
+                                             const struct declared *declared);
+
 #endif

@@ -60,6 +60,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
             !str_eq(key, STR_LIT("groups")) &&
             !str_eq(key, STR_LIT("pipelines")) &&
             !str_eq(key, STR_LIT("schemas")) &&
+            !str_eq(key, STR_LIT("alerts")) &&
             !str_eq(key, STR_LIT("mirrors")) &&
             !str_eq(key, STR_LIT("unmanaged")) &&
             !str_eq(key, STR_LIT("security")) &&
@@ -236,6 +237,7 @@ static void settings_check(struct settings_work *work)
     settings_check_views(work);
     settings_check_pipelines(work);
     settings_check_schemas(work);
+    settings_check_alerts(work);
     settings_check_mirrors(work);
     settings_check_groups(work);
 }

@@ -370,6 +370,8 @@ struct settings {
     size_t pipeline_count;
     struct settings_subject *subjects; /* see settings_schemas.h */
     size_t subject_count;
+    struct settings_alert *alerts; /* see settings_alerts.h */
+    size_t alert_count;
     struct settings_mirror mirrors[SETTINGS_MIRRORS_MAX];
     size_t mirror_count;
     const char *mirrors_summary;             /* for live.settings and plans */

@@ -583,6 +583,9 @@ void settings_list(FILE *out, bool is_markdown, int columns)
                 "In the table of each subject of `schemas`. The entry "
                 "`[\"*\"]` sets the default `compatibility` and `mode`.\n[The "
                 "config file](config-file.md#schemas) has the rules.");
+    list_fields(list, settings_of_alert, ALERT_FIELDS, "Alerts",
+                "In the table of each of the `alerts`. [Alerts](../alerts.md) "
+                "explains them.");
     list_security(list);
     list_topic_configs(list);
     arena_reset(&list->arena);

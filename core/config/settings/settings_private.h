@@ -113,6 +113,20 @@ struct pipeline_given {
 };
 
 enum {
+    ALERT_FIELD_SQL,
+    ALERT_FIELD_EVERY, /* from here on they are in struct alert_given */
+    ALERT_FIELD_AFTER,
+    ALERT_FIELD_STATE,
+    ALERT_FIELDS,
+};
+
+struct alert_given {
+    int64_t every_ms;
+    int64_t after_ms;
+    int32_t state; /* 0 present, 1 absent */
+};
+
+enum {
     SUBJECT_SCHEMA,
     SUBJECT_REFERENCES,
     SUBJECT_TYPE, /* from here on they are in struct subject_given */
@@ -240,6 +254,7 @@ struct settings_work {
     struct map widened_views;        /* the names of those with a nil */
     const struct value *pipelines;   /* NULL: not given */
     const struct value *schemas;     /* NULL: not given */
+    const struct value *alerts;      /* NULL: not given */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -250,6 +265,7 @@ extern const struct setting settings_of_topic[TOPIC_FIELDS];
 extern const struct setting settings_of_view[VIEW_FIELDS];
 extern const struct setting settings_of_pipeline[PIPELINE_FIELDS];
 extern const struct setting settings_of_subject[SUBJECT_FIELDS];
+extern const struct setting settings_of_alert[ALERT_FIELDS];
 extern const struct setting settings_of_mirror[MIRROR_FIELDS];
 extern const struct setting settings_processor_on_error;
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
@@ -492,7 +508,8 @@ void settings_check_views(struct settings_work *work);
 /* settings_pipelines.c; after the views. */
 void settings_check_pipelines(struct settings_work *work);
 
-/* settings_schemas.c, settings_mirrors.c */
+/* settings_alerts.c, settings_schemas.c, settings_mirrors.c */
+void settings_check_alerts(struct settings_work *work);
 void settings_check_schemas(struct settings_work *work);
 void settings_check_mirrors(struct settings_work *work);
 

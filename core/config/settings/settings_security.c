@@ -35,6 +35,7 @@ bool settings_is_final(const char *path, size_t depth)
            (depth == 2 && security_starts(path, "pipelines.")) ||
            (depth == 2 && security_starts(path, "schemas.")) ||
            (depth == 2 && security_starts(path, "mirrors.")) ||
+           (depth == 2 && security_starts(path, "alerts.")) ||
            (depth == 3 && security_starts(path, "security.users."));
 }
 

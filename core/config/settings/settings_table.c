@@ -7,6 +7,7 @@
  * table. Topic configs have a table of their own: topic_config_core.c. */
 #include "config/settings/settings_private.h"
 
+#include "metadata/model/alerts_core.h"
 #include "metadata/model/queue_settings_core.h"
 
 #define ENTRY(PATH, TYPE, STRUCT, MEMBER, INITIAL, MIN, MAX, KAFKA, EXAMPLE,   \
@@ -800,6 +801,24 @@ const struct setting settings_of_subject[SUBJECT_FIELDS] = {
                            "As for a topic. The schemas stay readable by id."),
 };
 
+const struct setting settings_of_alert[ALERT_FIELDS] = {
+    [ALERT_FIELD_SQL] = {.path = "sql",
+                         .type = SETTING_TEXT,
+                         .example = "select group_id from lag where lost > 0",
+                         .about = "The query. Each distinct row is one alert."},
+    [ALERT_FIELD_EVERY] =
+        ENTRY("every", DURATION, struct alert_given, every_ms, "1m",
+              ALERT_EVERY_MS_MIN, ALERT_EVERY_MS_MAX, NULL, "30s",
+              "Time between two runs of the query."),
+    [ALERT_FIELD_AFTER] =
+        ENTRY("after", DURATION, struct alert_given, after_ms, "0", 0,
+              ALERT_AFTER_MS_MAX, NULL, "5m",
+              "How long the query must find a row before its alert fires."),
+    [ALERT_FIELD_STATE] =
+        WORD("state", struct alert_given, state, "present",
+             settings_state_words, NULL, "absent", "As for a topic."),
+};
+
 const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
     [PIPELINE_FIELD_FROM] = TEXTS("from", "{ \"orders\" }",
                                   "The sources: up to 8 topics or views."),
@@ -906,6 +925,7 @@ const char *const settings_roots[] = {
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
     "pipelines",   "schemas",   "mirrors",     "history",        "unmanaged",
+    "alerts",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -267,6 +267,8 @@ void settings_take_file(struct settings_work *work, const struct value *root)
             work->pipelines = taken.value;
         } else if (strcmp(path, "schemas") == 0) {
             work->schemas = taken.value;
+        } else if (strcmp(path, "alerts") == 0) {
+            work->alerts = taken.value;
         } else if (strcmp(path, "groups") == 0) {
             work->groups = taken.value;
         } else if (!take_is_later(work, &taken, path)) {

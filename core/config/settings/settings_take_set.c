@@ -101,7 +101,7 @@ static bool take_set_refuse_table(struct settings_work *work,
     static const char *const tables[][2] = {
         {"groups", "assignor"},          {"views", "from"},
         {"pipelines", "from = ..., to"}, {"schemas", "schema"},
-        {"mirrors", "servers"},
+        {"mirrors", "servers"},          {"alerts", "sql"},
     };
     struct str root = str_sub(taken->path, strcspn(taken->path, "."));
 

@@ -814,6 +814,14 @@ static const struct db_table db_tables[] = {
      .each = db_load_barrier,
      .since = STATE_SCHEMA_OF_BARRIERS},
 
+    /* alert_rules, deleted_alerts, alerts */
+    {.read = "select * from alert_rules union all "
+             "select name, null, 0, 0, log_index from deleted_alerts",
+     .children = "select labels, value, state, since, error from alerts "
+                 "where name = ? order by state = 'failed', labels",
+     .each = db_load_alert,
+     .since = STATE_SCHEMA_OF_ALERTS},
+
     /* pipeline_checkpoints */
     {.read = "select pipeline, checkpoint from pipeline_checkpoints",
      .each = db_load_checkpoint,

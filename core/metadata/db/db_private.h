@@ -104,6 +104,9 @@ enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_partition(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_offset(struct db_loader *loader, sqlite3_stmt *row);
 
+/* db_load_alerts.c */
+enum err db_load_alert(struct db_loader *loader, sqlite3_stmt *row);
+
 /* db_load_losses.c */
 enum err db_load_loss(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_loss_check(struct db_loader *loader, sqlite3_stmt *row);

@@ -65,7 +65,9 @@
     COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)                         \
     COMMAND(40, NOTE_COPIES, note_copies, 10, 0, true)                         \
     COMMAND(41, DETACH_KEPT, detach_kept, 11, 0, false)                        \
-    COMMAND(42, CHANGE_BARRIER, change_barrier, 11, 0, true)
+    COMMAND(42, CHANGE_BARRIER, change_barrier, 11, 0, true)                   \
+    COMMAND(43, SET_ALERT, set_alert, 11, 0, true)                             \
+    COMMAND(44, NOTE_ALERT, note_alert, 11, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),
@@ -124,8 +126,8 @@ const char *command_name(enum command_type type);
 /* Whether the command is accepted when free disk space is below the reserve.
  * Vital commands free space (alter_topic may shorten retention), let brokers
  * start and fail over, or let the members of a group come and go, so that they
- * can read. A right can always be revoked. Offsets and transactions have
- * rules of their own in cluster/intake.c. */
+ * can read. A right can always be revoked, and an alert can always fire.
+ * Offsets and transactions have rules of their own in cluster/intake.c. */
 bool command_is_vital(enum command_type type);
 
 #endif

@@ -39,6 +39,7 @@ void state_fini(struct state *state)
     transactions_fini(&state->transactions);
     sorted_list_fini(&state->checkpoints);
     sorted_list_fini(&state->mirror_facts);
+    sorted_list_fini(&state->alerts);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
     registry_unref(state->registry);
@@ -78,7 +79,8 @@ int64_t state_digest(const struct state *state)
                    state->loss_checks.digest +
                    backup_holds_digest(&state->holds);
 
-    sum += state->checkpoints.digest + state->mirror_facts.digest;
+    sum += state->checkpoints.digest + state->mirror_facts.digest +
+           state->alerts.digest;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }

@@ -46,6 +46,7 @@ enum {
 
     STATE_SCHEMA_OF_NARROW = 11,
     STATE_SCHEMA_OF_PROGRESS = 11,   /* of offsets */
+    STATE_SCHEMA_OF_ALERTS = 11,
     STATE_SCHEMA_OF_BARRIERS = 11,   /* keep_order and active_partitions */
     STATE_SCHEMA_OF_GROWTH = 11,     /* groups get offsets in new partitions */
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
@@ -81,6 +82,7 @@ struct state {
     struct transactions transactions;
     struct sorted_list checkpoints;  /* of pipelines; items: group_config */
     struct sorted_list mirror_facts; /* see mirror_facts_core.h */
+    struct sorted_list alerts;       /* see alerts_core.h */
     struct plugin_sources *plugins;  /* NULL: none yet */
     const struct auth *auth;         /* never NULL */
     const struct registry *registry; /* NULL: no schemas yet */

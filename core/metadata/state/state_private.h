@@ -338,4 +338,10 @@ void state_delete_places(struct rows *rows, struct str topic,
 /* If the command has created lanes that a topic waits for, hands them over. */
 void state_link_lanes(struct state_step *step);
 
+/* state_alerts_core.c */
+enum err state_set_alert(struct state_step *step,
+                         const struct command_set_alert *c);
+enum err state_note_alert(struct state_step *step,
+                          const struct command_note_alert *c);
+
 #endif

@@ -41,6 +41,7 @@ static inline bool evaluate_is_shared_name(struct str name)
 {
     return str_eq(name, STR_LIT("schemas")) ||
            str_eq(name, STR_LIT("mirrors")) ||
+           str_eq(name, STR_LIT("alerts")) ||
            str_eq(name, STR_LIT("pipelines"));
 }
 

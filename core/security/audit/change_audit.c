@@ -401,6 +401,13 @@ static void change_note_cluster(struct change_note *note,
         change_note(note, ACL_ALTER, ACL_TOPIC, c->accept_losses.topic,
                     STR_LIT("accept lost work"));
         break;
+    case COMMAND_SET_ALERT:
+        change_note(
+            note, ACL_ALTER, ACL_CLUSTER, cluster,
+            arena_printf(&note->arena, "%s alert %.*s",
+                         str_is_null(c->set_alert.sql) ? "delete" : "set",
+                         STR_ARG(c->set_alert.name)));
+        break;
     case COMMAND_SET_THROTTLES:
         change_note_throttles(note, &c->set_throttles);
         break;

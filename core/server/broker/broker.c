@@ -25,6 +25,7 @@
 #include "security/audit/change_audit.h"
 #include "cluster/controller/digest_check.h"
 #include "cluster/controller/hold_expiry.h"
+#include "server/alerts/alert_runner.h"
 #include "server/lag_history/lag_history.h"
 #include "server/metrics/activity.h"
 #include "server/metrics/history.h"
@@ -458,6 +459,14 @@ static void broker_open_histories(struct server *server)
         .arg = server});
 }
 
+static void broker_serve_alerts(void *arg, int socket)
+{
+    broker_serve_worker(arg, socket,
+                        &(struct principal){.name = STR_LIT("User:alerts"),
+                                            .has_logged_in = true,
+                                            .is_admin_socket = true});
+}
+
 static void broker_source_answered(void *arg)
 {
     struct server *server = arg;
@@ -552,6 +561,9 @@ static void broker_metadata_ready(void *arg,
         .bytes_per_second = settings->storage.scan_bytes_per_second,
         .pause_ms = settings->storage.scan_pause_ms});
     broker_open_histories(server);
+    server->alerts = alert_runner_open(&(struct alert_runner_options){
+        server->controller, settings->node.data_dir, broker_serve_alerts,
+        server});
     server->registry = registry_calls_open(server->controller);
     broker_show_settings(server);
     server->issuer = broker_open_issuer(settings);

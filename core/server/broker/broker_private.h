@@ -58,6 +58,7 @@ struct server {
     struct activity *activity;
     struct history *history;
     struct lag_history *lag_history;
+    struct alert_runner *alerts;
     struct coordinator *coordinator;
     struct txn *txn;
     struct plugin_manager *plugins;

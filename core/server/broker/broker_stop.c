@@ -22,6 +22,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "server/broker/deadline.h"
+#include "server/alerts/alert_runner.h"
 #include "server/lag_history/lag_history.h"
 #include "server/metrics/activity.h"
 #include "server/metrics/history.h"
@@ -204,10 +205,16 @@ static void broker_repartitions_closed(void *arg)
     scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
 }
 
-static void broker_activity_closed(void *arg)
+static void broker_alerts_closed(void *arg)
 {
     repartitions_close(((struct server *)arg)->repartitions,
                        broker_repartitions_closed, arg);
+}
+
+static void broker_activity_closed(void *arg)
+{
+    alert_runner_close(((struct server *)arg)->alerts, broker_alerts_closed,
+                       arg);
 }
 
 static void broker_admin_closed(void *arg)
@@ -262,6 +269,7 @@ static void broker_net_closed(void *arg)
 void broker_stop_clients(struct server *server)
 {
     admin_http_stop(server->http);
+    alert_runner_stop(server->alerts);
     console_stop(server->console);
     queues_stop(server->queues);
     repartitions_stop(server->repartitions);

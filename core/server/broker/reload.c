@@ -273,6 +273,11 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
                  ", %zu change%s of schemas", result->schemas,
                  result->schemas == 1 ? "" : "s");
     }
+    if (result->alerts > 0) {
+        snprintf(more + strlen(more), sizeof(more) - strlen(more),
+                 ", %zu alert%s created or changed", result->alerts,
+                 result->alerts == 1 ? "" : "s");
+    }
     if (result->rights > 0) {
         snprintf(more + strlen(more), sizeof(more) - strlen(more),
                  ", %zu item%s of security changed", result->rights,

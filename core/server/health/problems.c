@@ -31,6 +31,7 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_missing_login,
     problems_find_lost_work,
     problems_find_expiring_work,
+    problems_find_alerts,
 };
 
 static const struct {
@@ -65,6 +66,7 @@ static const struct {
     [PROBLEM_ADDRESS] = {"address", false},
     [PROBLEM_LOGIN] = {"login", false},
     [PROBLEM_LISTENER] = {"listener", false},
+    [PROBLEM_ALERT] = {"alert", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

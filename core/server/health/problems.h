@@ -69,6 +69,7 @@ enum problem_kind {
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
     PROBLEM_LOGIN,       /* no listener has a login; no keys for tokens */
     PROBLEM_LISTENER,    /* clients of a listener cannot find this broker */
+    PROBLEM_ALERT,       /* an alert fires, or its query fails */
     PROBLEM_KINDS,
 };
 
@@ -149,6 +150,7 @@ void problems_find_moved_brokers(struct problems *problems);
 void problems_find_other_defaults(struct problems *problems);
 void problems_find_listeners(struct problems *problems);
 void problems_find_missing_login(struct problems *problems);
+void problems_find_alerts(struct problems *problems);
 
 /* That problem, for the first lines of a broker. */
 bool problems_lacks_login(const struct settings *settings,

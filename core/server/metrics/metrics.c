@@ -14,10 +14,15 @@
 
 /* In the order of the turns. */
 static bool (*const metrics_steps[])(struct metrics *m) = {
-    metrics_gather_certificates, metrics_gather_requests,
-    metrics_gather_topics,       metrics_gather_groups,
-    metrics_gather_pipelines,    metrics_gather_mirrors,
-    metrics_gather_problems,     metrics_gather_queues,
+    metrics_gather_certificates,
+    metrics_gather_requests,
+    metrics_gather_topics,
+    metrics_gather_groups,
+    metrics_gather_pipelines,
+    metrics_gather_mirrors,
+    metrics_gather_problems,
+    metrics_gather_queues,
+    metrics_gather_alerts,
     metrics_gather_broker, /* with the sums of the
                               others */
 };
@@ -47,6 +52,7 @@ static void metrics_end(struct http_body *body)
         mem_free(m->rows[i].values);
     }
     lag_walk_end(&m->lag);
+    sorted_list_fini(&m->alerts);
     image_unref(m->image);
     arena_reset(&m->arena);
     mem_free(m);

@@ -29,6 +29,7 @@ enum metrics_set {
     METRICS_MIRRORS,   /* a row for each mirrored topic */
     METRICS_QUEUES,    /* a row for each state of records */
     METRICS_QUEUE_EVENTS,
+    METRICS_ALERTS, /* a row for each one that fires or has failed */
     METRICS_PLUGINS,
     METRICS_COUNTERS, /* of plugins, as the next two */
     METRICS_GAUGES,
@@ -159,6 +160,8 @@ struct metrics {
     int32_t pipeline; /* that is gathered next */
     struct mirror_walk *mirrors;
     struct queue_survey queues;
+    struct sorted_list alerts; /* a copy */
+    int32_t alert;             /* that is gathered next */
     /* What is written next. */
     size_t set;
     size_t metric;
@@ -199,6 +202,7 @@ bool metrics_gather_groups(struct metrics *m);
 bool metrics_gather_mirrors(struct metrics *m);
 bool metrics_gather_pipelines(struct metrics *m);
 bool metrics_gather_queues(struct metrics *m);
+bool metrics_gather_alerts(struct metrics *m);
 /* The plugins of a topic; NULL: the assignors. */
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic);
 

@@ -371,6 +371,11 @@ static const struct metric events[] = {
     {"tidemark_queue_events_total", "counter", "Records, by event.", NULL},
 };
 
+static const struct metric alerts[] = {
+    {"tidemark_alert", "gauge",
+     "An alert that fires or has failed: its column value, or else 1.", NULL},
+};
+
 static const struct metric counters[] = {
     {"tidemark_plugin_counter_total", "counter",
      "What plugins count with tm.metric.count.", NULL},
@@ -408,6 +413,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_MIRRORS] = TABLE(mirrors),
     [METRICS_QUEUES] = TABLE(queues),
     [METRICS_QUEUE_EVENTS] = TABLE(events),
+    [METRICS_ALERTS] = TABLE(alerts),
     [METRICS_PLUGINS] = TABLE(plugins),
     [METRICS_COUNTERS] = TABLE(counters),
     [METRICS_GAUGES] = TABLE(gauges),

@@ -75,7 +75,8 @@ double *metrics_add(struct metrics *m, enum metrics_set set, const char *labels)
     size_t width = metrics_tables[set].count;
     double *values;
 
-    if (rows->count == METRICS_ROWS_MAX) {
+    /* Alerts have limits of their own, and must not be left out. */
+    if (rows->count == METRICS_ROWS_MAX && set != METRICS_ALERTS) {
         m->broker[BROKER_LEFT_OUT]++;
         return NULL;
     }

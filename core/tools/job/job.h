@@ -15,5 +15,8 @@ int job_main(const struct args_group *groups, size_t count);
 /* The same two for the child that takes a sample for `lag_history`. */
 bool job_lag_is_meant(int argc, char **argv);
 int job_lag_main(void);
+/* And for the child that runs the queries of alerts. */
+bool job_alerts_is_meant(int argc, char **argv);
+int job_alerts_main(void);
 
 #endif

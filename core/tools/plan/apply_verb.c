@@ -6,6 +6,7 @@
 #include "tools/plan/apply_send.h"
 #include "tools/cli/cli_private.h"
 #include "tools/plan/planned.h"
+#include "tools/plan/planned_alerts.h"
 #include "tools/cli/print.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_text.h"
@@ -196,6 +197,44 @@ static bool apply_subjects(const char *folder, const struct subjects_plan *plan,
     return true;
 }
 
+static void apply_alert(const char *folder, const struct alert_item *item,
+                        struct apply *apply)
+{
+    struct why why;
+    enum err err = planned_alerts_send(item, folder, &why);
+
+    if (apply->is_json) {
+        JSON_ROW(stdout, JSON_WORD("kind", "result"),
+                 JSON_TEXT("alert", item->rule.name),
+                 JSON_WORD("error", err ? why.text : NULL));
+    }
+    if (err) {
+        (void)why_wrap(&why, err, "%s:%d: alert %s", item->file, item->line,
+                       item->rule.name.ptr);
+        (void)cli_failed(&why);
+    } else {
+        apply->done++;
+    }
+}
+
+/* Deletions come first, because they make room. */
+static void apply_alerts(const char *folder, const struct alert_plan *plan,
+                         struct apply *apply)
+{
+    if (alert_plan_count_steps(plan) > 0) {
+        /* Else an unread edit of a broker's config would look newer. */
+        (void)!ask(folder, STR_LIT("{\"verb\":\"config.note\"}"), NULL, NULL,
+                   NULL);
+    }
+    for (enum alert_action action = 0; action <= ALERT_CHANGE; action++) {
+        for (size_t i = 0; i < plan->count; i++) {
+            if (plan->items[i].action == action) {
+                apply_alert(folder, &plan->items[i], apply);
+            }
+        }
+    }
+}
+
 /* Returns the changes of security that need not wait for a failed step, and
  * reports the others. */
 static struct policy_plan apply_withhold(const struct apply *apply,
@@ -287,6 +326,7 @@ static int apply_run(const char *folder, const struct plan *plan,
     } else {
         struct policy_plan rest = apply_withhold(apply, &late, arena);
 
+        apply_alerts(folder, &plan->alerts, apply);
         apply_policy(folder, &rest, apply);
     }
     plan_unapplied_clear(&apply->unapplied);
@@ -297,7 +337,8 @@ static int apply_run(const char *folder, const struct plan *plan,
 static size_t apply_count(const struct plan *plan)
 {
     size_t count = policy_count_changes(&plan->policy) +
-                   subjects_count_steps(&plan->subjects);
+                   subjects_count_steps(&plan->subjects) +
+                   alert_plan_count_steps(&plan->alerts);
 
     for (int kind = 0; kind < PLAN_ERROR; kind++) {
         count += plan->kinds[kind];
@@ -349,8 +390,9 @@ static void apply_check_blocked(struct cli *cli, const struct plan *plan,
     apply_tell_skipped(plan->blocked_deletions, "topic");
     apply_tell_skipped(plan->blocked_users, "user");
     apply_tell_skipped(plan->blocked_subjects, "subject");
+    apply_tell_skipped(plan->blocked_alerts, "alert");
     if (plan->blocked_losses + plan->blocked_deletions + plan->blocked_users +
-            plan->blocked_subjects >
+            plan->blocked_subjects + plan->blocked_alerts >
         0) {
         cli_take_code(cli, ARGS_FAILED);
     }

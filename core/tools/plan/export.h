@@ -110,6 +110,7 @@ void export_write_security_lua(const struct export *export, FILE *out);
 void export_write_security_json(const struct export *export, FILE *out);
 void export_write_subjects(const struct export *export, bool is_json,
                            FILE *out);
+void export_write_alerts(const struct export *export, bool is_json, FILE *out);
 
 /* For the readers: the config in its usual spelling, or why it cannot be set.
  */

@@ -139,5 +139,6 @@ void export_write_json(const struct export *export, FILE *out)
                  JSON_TEXT("value", export->defaults.items[i].value));
     }
     export_write_subjects(export, true, out);
+    export_write_alerts(export, true, out);
     export_write_security_json(export, out);
 }

@@ -423,6 +423,7 @@ void export_write_lua(const struct export *export, FILE *out)
     file_write_views(&w, export, true);
     export_write_subjects(export, false, w.out);
     file_write_groups(&w, export_assignors(export));
+    export_write_alerts(export, false, w.out);
     export_write_security_lua(export, w.out);
     file_write_part(&options,
                     "\n-- Large options of plugins.\nlocal options = {\n",

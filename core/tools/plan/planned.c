@@ -6,9 +6,11 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "tools/cli/folder.h"
+#include "tools/plan/planned_alerts.h"
 #include "tools/plan/planned_remote.h"
 #include "tools/cli/print.h"
 #include "tools/sql/sql_ask.h"
+#include "config/plan/alert_plan_write.h"
 #include "config/plan/plan_json.h"
 #include "config/plan/plan_print.h"
 #include "config/plan/plan_strict.h"
@@ -155,6 +157,7 @@ enum err planned_compare(struct planned *out, struct why *why)
                                .look = plan_look_at,
                                .arg = &out->look};
     struct subjects_plan subjects;
+    struct alert_plan alerts;
     enum err err = ask_sync(out->folder, why);
 
     if (err == ERR_NONE) {
@@ -186,6 +189,10 @@ enum err planned_compare(struct planned *out, struct why *why)
     plan_look_at_policy(&out->look, input.allow_delete, out->plan);
     plan_add_subjects(out->plan, &input, subjects);
     plan_look_at_readers(&out->look, out->plan);
+    alerts = alert_plan_compare(out->settings, &out->look.state,
+                                input.allow_delete, &out->arena);
+    planned_alerts_try(&alerts, out->folder, &out->arena);
+    plan_add_alerts(out->plan, &input, alerts);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
     out->loss_question = planned_loss_question(out->plan, &out->arena);
     out->code = planned_code(out->plan, out->settings->strict);
@@ -433,6 +440,7 @@ static void planned_print_lines(const struct plan *plan, bool is_json,
         fputc('\n', stdout);
     }
     if (is_json) {
+        alert_plan_write_json(&plan->alerts, stdout);
         policy_json_write(&plan->policy, stdout);
     }
     for (const struct plan_setting *at = plan->settings; is_json && at != NULL;

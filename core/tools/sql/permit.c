@@ -27,6 +27,25 @@ static const char *const permit_functions[] = {
     "readfile", "sqlar_compress", "writefile",
 };
 
+/* Patterns for GLOB, of a table and of its column. */
+struct permit_column {
+    const char *table;
+    const char *column;
+};
+
+/* The error of a plugin may quote a record. */
+static const struct permit_column permit_quotes[] = {
+    {"plugin_errors", "message"},
+    {"pipelines", "error"},
+};
+
+static const struct permit_column permit_rates[] = {
+    {"lag", "*_per_second"},
+    {"lag", "catch_up_ms"},
+    {"lag_status", "status"},
+    {"history*", "*"},
+};
+
 static bool permit_has(const char *const *names, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
@@ -62,6 +81,34 @@ static int permit_function(struct permit *permit, const char *name)
     return SQLITE_DENY;
 }
 
+static bool permit_has_column(const struct permit_column *columns, size_t count,
+                              const char *table, const char *column)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (sqlite3_strglob(columns[i].table, table) == 0 &&
+            sqlite3_strglob(columns[i].column, column) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int permit_read_for_alert(struct permit *permit, const char *table,
+                                 const char *column)
+{
+    permit->has_used_rates |= permit_has_column(
+        permit_rates, ARRAY_COUNT(permit_rates), table, column);
+    if (!permit_has_column(permit_quotes, ARRAY_COUNT(permit_quotes), table,
+                           column)) {
+        return SQLITE_OK;
+    }
+    snprintf(permit->denied, sizeof(permit->denied),
+             "select %s.%s for an alert, because that may quote a record; name "
+             "other columns",
+             table, column);
+    return SQLITE_DENY;
+}
+
 static const char permit_writes[] =
     "change anything; `tidemark topic` and `tidemark group` change topics and "
     "groups";
@@ -82,8 +129,10 @@ static int permit_ask(void *arg, int action, const char *first,
     switch (action) {
     case SQLITE_SELECT:
     case SQLITE_RECURSIVE:
-    case SQLITE_READ:
         return SQLITE_OK;
+    case SQLITE_READ:
+        return permit->for_alert ? permit_read_for_alert(permit, first, second)
+                                 : SQLITE_OK;
     case SQLITE_FUNCTION:
         return permit_function(permit, second);
     case SQLITE_PRAGMA:
@@ -114,4 +163,19 @@ bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement)
         snprintf(permit->denied, sizeof(permit->denied), "%s", permit_writes);
     }
     return permit->denied[0] == '\0';
+}
+
+void permit_explain(const struct permit *permit, struct sqlite3 *db,
+                    struct why *why)
+{
+    const char *error = sqlite3_errmsg(db);
+
+    if (permit->for_alert &&
+        (sqlite3_strlike("no such table: records", error, 0) == 0 ||
+         sqlite3_strlike("no such table: %.records", error, 0) == 0)) {
+        (void)why_set(why, ERR_DENIED,
+                      "an alert cannot read the table records: let a pipeline "
+                      "copy the records of interest to a topic, and query "
+                      "that topic in `partitions`");
+    }
 }

@@ -5,7 +5,7 @@
 #ifndef SQL_PERMIT_H
 #define SQL_PERMIT_H
 
-#include "base/base.h"
+#include "base/why.h"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -15,6 +15,8 @@ enum { PERMIT_DENIED_BYTES = 160 };
 /* Zero allows nothing but reading. */
 struct permit {
     bool is_ours; /* the statement is the engine's own: all is allowed */
+    bool for_alert;      /* it may not read texts that quote records */
+    bool has_used_rates; /* with for_alert: see sql_has_used_rates() */
     /* What the last refused statement would do: "a query cannot ..."; empty:
      * nothing was refused. */
     char denied[PERMIT_DENIED_BYTES];
@@ -24,5 +26,8 @@ struct permit {
 void permit_install(struct permit *permit, struct sqlite3 *db);
 /* Whether a prepared statement may run: VACUUM is not asked about before. */
 bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement);
+/* After an error: says so if an alert has asked for the table `records`. */
+void permit_explain(const struct permit *permit, struct sqlite3 *db,
+                    struct why *why);
 
 #endif

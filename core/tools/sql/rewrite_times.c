@@ -65,7 +65,9 @@ struct type type_of_column(const char *table, const char *name,
     if (name == NULL) {
         return type_of(TYPE_UNKNOWN);
     }
-    if (!sql_is_time_name(str_of(name))) {
+    if (!sql_is_time_name(str_of(name)) &&
+        !(sqlite3_stricmp(table, "alerts") == 0 &&
+          strcmp(name, "since") == 0)) {
         /* The computed columns of a view have no declared type. */
         bool is_number = declared != NULL
                              ? sqlite3_stricmp(declared, "integer") == 0

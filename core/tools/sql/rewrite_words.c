@@ -28,6 +28,7 @@ static const struct {
     {"brokers", "state", "live stopping fenced"},
     {"mirrors", "state", "copying waiting stopped promoted"},
     {"pipelines", "state", "starting running failing paused waiting"},
+    {"alerts", "state", "pending firing failed"},
     {"*groups", "type", "classic consumer share"},
     {"*groups", "protocol_type", "consumer connect share"},
     {"schema*", "type", "AVRO PROTOBUF JSON"},

@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "io/loop/cluster_time.h"
 #include "tools/cli/print.h"
+#include "tools/client/client.h"
 #include "tools/sql/configs_live.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
@@ -40,6 +41,7 @@ enum {
     SQL_DEPTH_MAX = 200,
     SQL_COMPOUND_MAX = 100,
     SQL_PATTERN_BYTES_MAX = 1000,
+    SQL_DEADLINE_STEPS = 10000, /* of SQLite, between two looks at the clock */
 };
 
 struct sql {
@@ -61,6 +63,7 @@ struct sql {
     struct records_fields fields;
     struct json_fields json;
     int64_t now_ms;     /* when the query began */
+    int64_t deadline_ms;
     struct why warning; /* the first one of the query; empty: none */
 };
 
@@ -219,7 +222,10 @@ static enum err sql_define(struct sql *sql, struct why *why)
     sql->configs = configs_live_open(&sql->times);
     err = sql_define_histories(sql, why);
     err = err ? err : configs_live_register(sql->db, sql->configs, why);
-    err = err ? err : records_register(sql->db, &records, why);
+    /* The permit is not asked about the columns of USING. */
+    if (!err && !sql->options.for_alert) {
+        err = records_register(sql->db, &records, why);
+    }
     if (err) {
         return err;
     }
@@ -285,6 +291,7 @@ static enum err sql_open_tables(struct sql *sql, struct why *why)
     if (sql->options.viewer != NULL) {
         err = sql_open_copy(sql, why);
     }
+    sql->permit.for_alert = sql->options.for_alert;
     sql->permit.is_ours = true;
     permit_install(&sql->permit, sql->db);
     sql_restrict(sql, sql->options.memory_bytes);
@@ -510,6 +517,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);
         mistake_explain_topic(sql->db, sql->partitions, text, mistake);
         records_json_explain(sql->db, &sql->read, &mistake->why);
+        permit_explain(&sql->permit, sql->db, &mistake->why);
     }
     sqlite3_finalize(query.statement);
     sql->watch = (struct decimal_watch){0};
@@ -543,6 +551,7 @@ static enum err sql_begin(struct sql *sql, struct why *why)
 /* Ends it; the live tables are empty again. */
 static void sql_end(struct sql *sql)
 {
+    sql_set_deadline(sql, 0);
     sql->permit.is_ours = true;
     (void)sqlite3_exec(sql->db, "rollback", NULL, NULL, NULL);
     if (sql->filter != NULL) {
@@ -563,6 +572,7 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
     enum err err = ERR_NONE;
 
     *mistake = (struct sql_mistake){.at = SIZE_MAX};
+    sql->permit.has_used_rates = false;
     if (text.len > SQL_TEXT_BYTES_MAX) {
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "the query is longer than %d bytes", SQL_TEXT_BYTES_MAX);
@@ -585,6 +595,23 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
         sql_end(sql);
     }
     return err;
+}
+
+static int sql_is_late(void *arg)
+{
+    return client_now_ms() >= ((const struct sql *)arg)->deadline_ms;
+}
+
+void sql_set_deadline(struct sql *sql, int64_t deadline_ms)
+{
+    sql->deadline_ms = deadline_ms;
+    sqlite3_progress_handler(sql->db, SQL_DEADLINE_STEPS,
+                             deadline_ms == 0 ? NULL : sql_is_late, sql);
+}
+
+bool sql_has_used_rates(const struct sql *sql)
+{
+    return sql->permit.has_used_rates;
 }
 
 bool sql_is_remote(const struct sql *sql)

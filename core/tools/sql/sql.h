@@ -27,6 +27,7 @@ struct sql_options {
     const struct sql_viewer *viewer; /* borrowed; NULL: all rows are shown */
     /* A JSON object for params.h; borrowed. Null: parameters are NULL. */
     struct str params;
+    bool for_alert; /* queries cannot read the contents of records */
     /* Only for a remote source. 0: the broker's limit; no limit of rows. */
     int64_t timeout_ms;
     int64_t rows_max; /* the sink gets one more, so that it can tell */
@@ -81,6 +82,12 @@ MUST_USE enum err sql_run(struct sql *sql, struct str text,
 /* Gives the warnings that the running query has so far. */
 void sql_warn(const struct sql *sql,
               void (*warn)(enum sql_warning kind, const char *text));
+/* In a sink's columns: makes the query fail with ERR_CANCELLED if it still runs
+ * at this time of client_now_ms(). 0: never. */
+void sql_set_deadline(struct sql *sql, int64_t deadline_ms);
+/* With for_alert: whether the last text has read rates, or other values that
+ * brokers measure over time and lose at a failover. */
+bool sql_has_used_rates(const struct sql *sql);
 /* Whether a broker runs the queries, and bounds them. */
 bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's
