@@ -9,6 +9,7 @@ import sys
 import time
 from functools import partial
 
+import alerts
 import assignors
 import cases
 import cluster
@@ -90,6 +91,7 @@ CASES = {
     "scrub": scrub.run,
     "lag_history_queries": lag_history.run_queries,
     "lag_history_sampling": lag_history.run_sampling,
+    "alerts": alerts.run,
     "console_pages": console.run_pages,
     "console_beside": console.run_beside,
     **{name: partial(operator_goals.run, name)

@@ -23,7 +23,7 @@ os.environ.pop("TIDEMARK_PROFILE", None)
 # A failed assert in these shared modules prints its operands, as in a test
 # file. Other modules give their own messages, which pytest would shorten.
 pytest.register_assert_rewrite(
-    "acls", "applying", "compaction", "config_calls", "declaring",
+    "acls", "alerting", "applying", "compaction", "config_calls", "declaring",
     "group_calls", "http_clients", "kafka_tools", "lane_clients", "launcher",
     "logins", "partitioners", "partitioning", "plugin_folders", "power_cuts",
     "producers", "queueing", "recovery", "sql_command", "syncs", "tutorial",

@@ -165,14 +165,12 @@ bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement)
     return permit->denied[0] == '\0';
 }
 
-void permit_explain(const struct permit *permit, struct sqlite3 *db,
-                    struct why *why)
+void permit_explain_alert(struct sqlite3 *db, struct why *why)
 {
     const char *error = sqlite3_errmsg(db);
 
-    if (permit->for_alert &&
-        (sqlite3_strlike("no such table: records", error, 0) == 0 ||
-         sqlite3_strlike("no such table: %.records", error, 0) == 0)) {
+    if (sqlite3_strlike("no such table: records", error, 0) == 0 ||
+        sqlite3_strlike("no such table: %.records", error, 0) == 0) {
         (void)why_set(why, ERR_DENIED,
                       "an alert cannot read the table records: let a pipeline "
                       "copy the records of interest to a topic, and query "

@@ -27,7 +27,6 @@ void permit_install(struct permit *permit, struct sqlite3 *db);
 /* Whether a prepared statement may run: VACUUM is not asked about before. */
 bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement);
 /* After an error: says so if an alert has asked for the table `records`. */
-void permit_explain(const struct permit *permit, struct sqlite3 *db,
-                    struct why *why);
+void permit_explain_alert(struct sqlite3 *db, struct why *why);
 
 #endif

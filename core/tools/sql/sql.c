@@ -148,7 +148,12 @@ static int sql_supply_tables(sqlite3 *db)
                             "(group_id text, topic text, partition integer, "
                             "next_offset integer, open_records integer)"},
         {"loss_checks", "create temp table loss_checks (reader text, "
-                        "topic text, partition integer, end_offset integer)"}};
+                        "topic text, partition integer, end_offset integer)"},
+        {"alert_rules",
+         "create temp table alert_rules (name text, sql text, "
+         "every_ms integer, after_ms integer, log_index integer)"},
+        {"alerts", "create temp table alerts (name text, labels text, value "
+                   "numeric, state text, since integer, error text)"}};
     int rc = SQLITE_OK;
 
     for (size_t i = 0; rc == SQLITE_OK && i < ARRAY_COUNT(tables); i++) {
@@ -291,7 +296,6 @@ static enum err sql_open_tables(struct sql *sql, struct why *why)
     if (sql->options.viewer != NULL) {
         err = sql_open_copy(sql, why);
     }
-    sql->permit.for_alert = sql->options.for_alert;
     sql->permit.is_ours = true;
     permit_install(&sql->permit, sql->db);
     sql_restrict(sql, sql->options.memory_bytes);
@@ -491,11 +495,14 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
 {
     struct sql_query query = {0};
     const char *end = NULL;
-    bool is_good =
-        sqlite3_prepare_v2(sql->db, text.ptr + *at, (int)(text.len - *at),
-                           &query.statement, &end) == SQLITE_OK;
     enum err err = ERR_NONE;
+    bool is_good;
 
+    /* Only for this call, because the rewriting looks at all columns. */
+    sql->permit.for_alert = sql->options.for_alert;
+    is_good = sqlite3_prepare_v2(sql->db, text.ptr + *at, (int)(text.len - *at),
+                                 &query.statement, &end) == SQLITE_OK;
+    sql->permit.for_alert = false;
     if (is_good && query.statement != NULL) { /* NULL: nothing but blanks */
         is_good = permit_statement(&sql->permit, query.statement);
     }
@@ -517,7 +524,9 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);
         mistake_explain_topic(sql->db, sql->partitions, text, mistake);
         records_json_explain(sql->db, &sql->read, &mistake->why);
-        permit_explain(&sql->permit, sql->db, &mistake->why);
+        if (sql->options.for_alert) {
+            permit_explain_alert(sql->db, &mistake->why);
+        }
     }
     sqlite3_finalize(query.statement);
     sql->watch = (struct decimal_watch){0};

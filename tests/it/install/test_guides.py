@@ -28,8 +28,8 @@ WITHOUT_LOGIN = [
     *(f"plugins/{name}.md" for name in (
         "README", "PARTITIONERS", "SERIALIZERS", "DEAD-LETTERS", "FORMATS",
         "ASSIGNORS", "ROUTERS", "TESTING")),
-    *docs("views", "pipelines", "queues", "schemas", "monitoring", "console",
-          "operating", "recovery", "backup")]
+    *docs("views", "pipelines", "queues", "schemas", "monitoring", "alerts",
+          "console", "operating", "recovery", "backup")]
 WITH_LOGIN = docs("security", "view-rights", "login", "rights", "remote",
                   "audit", "quotas")
 # These need other machines, so only their configs are checked.

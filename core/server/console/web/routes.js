@@ -31,6 +31,7 @@ export const ROUTES = [
   { path: "plugins", page: () => import("./pages/plugins.js"), label: "Plugins", icon: "plugins", denied: () => lacks("alter") },
   { path: "brokers", page: () => import("./pages/brokers.js"), label: "Brokers", icon: "brokers", section: "Cluster", denied: () => lacks("describe") },
   { path: "brokers/:broker", page: () => import("./pages/broker.js"), denied: () => lacks("describe") },
+  { path: "alerts", page: () => import("./pages/alerts.js"), label: "Alerts", icon: "warning", denied: () => lacks("describe") },
   { path: "security", page: () => import("./pages/security.js"), label: "Security", icon: "security", denied: () => lacks("describe_configs") && lacks("describe") },
   { path: "help", page: () => import("./pages/help.js"), label: "Help", icon: "info", section: "Manual" },
 ];
