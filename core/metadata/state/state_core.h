@@ -45,7 +45,7 @@ enum {
     STATE_SCHEMA_OF_FIRST_PARTITIONERS = 10, /* stored by create_topic */
 
     STATE_SCHEMA_OF_NARROW = 11,
-    STATE_SCHEMA_OF_PROGRESS = 11,   /* of offsets */
+    STATE_SCHEMA_OF_PROGRESS = 11, /* of offsets */
     STATE_SCHEMA_OF_ALERTS = 11,
     STATE_SCHEMA_OF_BARRIERS = 11,   /* keep_order and active_partitions */
     STATE_SCHEMA_OF_GROWTH = 11,     /* groups get offsets in new partitions */

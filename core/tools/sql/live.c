@@ -15,6 +15,7 @@
 #include "tools/sql/audit_scope.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/live_tables.h" /* generated from schema/live.sql */
+#include "tools/sql/permit.h"
 #include "tools/sql/tokens.h"
 
 #include <sqlite3.h>
@@ -361,7 +362,7 @@ static enum err live_fill_audit(sqlite3_stmt *query, struct live_table table,
 }
 
 enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
-                   struct filter *filter, struct why *why)
+                   struct filter *filter, bool for_alert, struct why *why)
 {
     const struct live_table *audit = NULL;
     struct live_opened *opened = NULL;
@@ -376,9 +377,12 @@ enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
                       "could not find the live tables of the query: %s",
                       sqlite3_errstr(rc));
     }
-    for (const struct live_opened *at = opened;
-         filter != NULL && at != NULL && !err; at = at->next) {
-        err = filter_admit(filter, at->name, at->is_stored, why);
+    for (const struct live_opened *at = opened; at != NULL && !err;
+         at = at->next) {
+        err = for_alert ? permit_table_for_alert(at->name, why) : ERR_NONE;
+        if (!err && filter != NULL) {
+            err = filter_admit(filter, at->name, at->is_stored, why);
+        }
     }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
         if (strcmp(live_tables[i].name, "audit") == 0) {

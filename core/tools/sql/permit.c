@@ -165,6 +165,17 @@ bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement)
     return permit->denied[0] == '\0';
 }
 
+enum err permit_table_for_alert(const char *table, struct why *why)
+{
+    return strcmp(table, "user_passwords") != 0 &&
+                   strcmp(table, "security") != 0
+               ? ERR_NONE
+               : why_set(why, ERR_DENIED,
+                         "an alert cannot read the table %s, because it has "
+                         "sealed keys: remove it from the query",
+                         table);
+}
+
 void permit_explain_alert(struct sqlite3 *db, struct why *why)
 {
     const char *error = sqlite3_errmsg(db);

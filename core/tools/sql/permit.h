@@ -26,6 +26,9 @@ struct permit {
 void permit_install(struct permit *permit, struct sqlite3 *db);
 /* Whether a prepared statement may run: VACUUM is not asked about before. */
 bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement);
+/* Refuses the tables with sealed keys, which no remote caller gets.
+ * Errors: ERR_DENIED. */
+enum err permit_table_for_alert(const char *table, struct why *why);
 /* After an error: says so if an alert has asked for the table `records`. */
 void permit_explain_alert(struct sqlite3 *db, struct why *why);
 

@@ -512,7 +512,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         sql->permit.is_ours = true;
         err = err ? err
                   : live_fill(query.statement, sql->source, sql->filter,
-                              &mistake->why);
+                              sql->options.for_alert, &mistake->why);
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
         if (is_good && !err && sink->warn) {

@@ -3,6 +3,7 @@
 import calls
 from alerting import LATE, alert, declare, stored
 from cluster import until
+from metadata import commit_until_the_log_is_cut
 from node import free_port
 from prometheus import Prometheus
 
@@ -110,12 +111,16 @@ def test_a_partition_without_a_leader_fails_and_resolves_nothing(new_cluster):
 
 
 def test_a_broker_gets_the_rows_with_a_snapshot(new_cluster):
-    cluster = new_cluster().start()
+    cluster = new_cluster()
+    for node in cluster:  # a small volume keeps few old entries
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    cluster.wait_brokers()
     absent, asked = cluster.others(cluster.controller())
     config = asked.folder / "alerts.lua"
     config.write_text(declare(one=alert("select 'x' as a, 0.1 as value")))
     asked.cli("apply", "--yes", "--config", config, "--data", asked.data)
     until("the row", lambda: states(asked) == ["firing"])
+    commit_until_the_log_is_cut(cluster, cluster.create("other", 12))
     absent.lose_disk()
     cluster.start(absent)
     absent.wait_says("installed a snapshot")

@@ -93,6 +93,8 @@ def test_a_plan_refuses_bad_queries_and_applies_nothing(site):
         "select 1 as a from temp.RECORDS natural join (select 'x' as key)": (
             "cannot read the table records"
         ),
+        "select sealed from user_passwords": "it has sealed keys",
+        "select mode from main.security": "it has sealed keys",
         "select message from plugin_errors": "may quote a record",
         "select name from pipelines where error > ''": "may quote a record",
     }
@@ -109,6 +111,7 @@ def test_an_alert_may_read_the_tables_about_readers(site):
     site.commit("g", 0)
     queries = (
         "select group_id, behind_ms as value from lag",
+        "select group_id, status, records as value from lag_status",
         "select group_id from lag_history where at > ago('1m')",
         "select topic, team from topic_owners",
         "select group_id from queues",

@@ -179,6 +179,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     on_error, = examples.pop("Processors")
     *subject, gone = examples.pop("Schemas")
     mirror = examples.pop("Mirrors")
+    *alert, removed = examples.pop("Alerts")
     for name in ("kafka.pw", "kafka.jwt", "kafka-ca.crt", "mirror.crt",
                  "mirror.key"):
         (tmp_path / name).write_text("a password\n")
@@ -236,6 +237,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         "schemas = { money = { type = 'protobuf', schema = 'message M {}' } }",
         f"schemas = {{ s = {{ {join(subject)} }}, t = {{ {gone} }} }}",
         f"views = {{ v = {{ {join(view)} }}, w = {{ {absent} }} }}",
+        f"alerts = {{ a = {{ {join(alert)} }}, b = {{ {removed} }} }}",
         "topics.items, topics.large = {}, {}",
         "topics.customers = { config = { ['cleanup.policy'] = 'compact' } }",
         f"pipelines = {{ p = {{ {join(pipeline)} }}, q = {{ {deleted} }},",
