@@ -293,6 +293,7 @@ enum err partition_live_range(struct partition_live *live, struct str topic,
     p = &of->partitions[partition];
     out->log_start = MAX(p->cells[LIVE_LOG_START], -1);
     out->high_watermark = MAX(p->cells[LIVE_HIGH_WATERMARK], -1);
+    out->records_end = MAX(p->cells[LIVE_RECORDS_END], -1);
     out->stable_offset = MAX(p->cells[LIVE_STABLE_OFFSET], -1);
     out->remote = p->is_remote ? live_disk(live, p->leader) : NULL;
     out->view_of = of->view_of;

@@ -24,6 +24,7 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
 struct partition_range {
     int64_t log_start;
     int64_t high_watermark; /* -1: no leader has answered for it */
+    int64_t records_end;    /* without the markers at the end; or -1 */
     int64_t stable_offset;  /* no transaction below it is open */
     /* The leader's disk, valid until partition_live_close(). NULL: the local
      * copy has all these records. */

@@ -51,6 +51,7 @@ struct sql {
     struct filter *filter; /* NULL: there is no viewer */
     const struct sql_source *source;
     struct partition_live *partitions;
+    struct records_times *record_times;
     struct group_live *groups;
     struct records_count *counts;
     struct history_live *history;
@@ -216,8 +217,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
     sql->groups = group_live_open(sql->db, sql->source);
     records.source = sql->source;
     records.partitions = sql->partitions;
-    records_time_register(sql->db, &records);
     sql->counts = records_count_open(sql->db, &records);
+    sql->record_times = records_time_register(sql->db, &records);
     /* What does not fit into the memory fails, and fills no disk. This pragma
      * drops all temporary tables, so it comes first. */
     if (sqlite3_exec(sql->db, "pragma temp_store = memory", NULL, NULL, NULL) !=
@@ -569,6 +570,7 @@ static void sql_end(struct sql *sql)
     }
     records_count_forget(sql->counts);
     partition_live_forget(sql->partitions);
+    records_time_forget(sql->record_times);
     group_live_forget(sql->groups);
     history_live_forget(sql->history);
     lag_reader_forget(sql->lag_history);
@@ -621,6 +623,16 @@ void sql_set_deadline(struct sql *sql, int64_t deadline_ms)
 bool sql_has_used_rates(const struct sql *sql)
 {
     return sql->permit.has_used_rates;
+}
+
+struct partition_live *sql_partitions(const struct sql *sql)
+{
+    return sql->partitions;
+}
+
+struct records_times *sql_record_times(const struct sql *sql)
+{
+    return sql->record_times;
 }
 
 bool sql_is_remote(const struct sql *sql)

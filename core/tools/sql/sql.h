@@ -88,6 +88,10 @@ void sql_set_deadline(struct sql *sql, int64_t deadline_ms);
 /* With for_alert: whether the last text has read rates, or other values that
  * brokers measure over time and lose at a failover. */
 bool sql_has_used_rates(const struct sql *sql);
+/* The sources of the functions live_*() and record_time(), for a caller that
+ * reads them between two queries. Not for a remote source. */
+struct partition_live *sql_partitions(const struct sql *sql);
+struct records_times *sql_record_times(const struct sql *sql);
 /* Whether a broker runs the queries, and bounds them. */
 bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's
