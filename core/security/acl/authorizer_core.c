@@ -331,6 +331,38 @@ bool authorizer_allows_any(const struct auth *auth,
     return false;
 }
 
+bool authorizer_allows_all(const struct auth *auth,
+                           const struct principal *principal,
+                           enum acl_operation operation,
+                           enum acl_resource resource)
+{
+    const struct search search = {.subject = subject_of(auth, principal),
+                                  .operation = operation,
+                                  .resource = resource};
+    const struct acl *acl;
+    bool has_wildcard = false;
+
+    if (subject_is_superuser(&search.subject)) {
+        return true;
+    }
+    for (int32_t place =
+             auth_seek_acl(auth, &(struct acl){.resource = resource});
+         (acl = auth_acl_at(auth, place)) != NULL && acl->resource == resource;
+         place++) {
+        if (!subject_is(&search.subject, acl->principal) ||
+            !search_fits_operation(&search, acl) ||
+            !search_fits_host(&search, acl)) {
+            continue;
+        }
+        if (acl->permission != ACL_ALLOW) {
+            return false;
+        }
+        has_wildcard |=
+            acl->pattern == ACL_LITERAL && str_eq(acl->name, STR_LIT("*"));
+    }
+    return has_wildcard;
+}
+
 /* Everything about the principal that a decision depends on. */
 static struct str memo_key(const struct principal *principal,
                            struct arena *arena)

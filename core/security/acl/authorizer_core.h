@@ -58,6 +58,11 @@ bool authorizer_allows_any(const struct auth *auth,
                            const struct principal *principal,
                            enum acl_operation operation,
                            enum acl_resource resource);
+/* The same for all possible resources of the type. Not for reading topics. */
+bool authorizer_allows_all(const struct auth *auth,
+                           const struct principal *principal,
+                           enum acl_operation operation,
+                           enum acl_resource resource);
 
 /* The answers for one version of the stored facts. Zero is valid. One thread.
  */

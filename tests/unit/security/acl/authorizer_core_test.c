@@ -92,6 +92,24 @@ static void an_allowance_implies_describe_and_a_denial_nothing(void **state)
                  may(ACL_DESCRIBE_CONFIGS, "a"));
 }
 
+static bool may_describe_all(void)
+{
+    return authorizer_allows_all(auth, &shop, ACL_DESCRIBE, ACL_TOPIC);
+}
+
+static void only_a_wildcard_without_a_denial_allows_all(void **state)
+{
+    (void)state;
+    allow(ACL_READ, "orders.*");
+    allow(ACL_CREATE, "*");
+    assert_false(may_describe_all());
+    allow(ACL_READ, "*");
+    deny(ACL_READ, "wages");
+    assert_true(may_describe_all());
+    deny(ACL_DESCRIBE, "wages");
+    assert_false(may_describe_all());
+}
+
 static void a_denial_wins_and_is_named(void **state)
 {
     (void)state;
@@ -385,6 +403,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_allowance_implies_describe_and_a_denial_nothing),
+        TEST(only_a_wildcard_without_a_denial_allows_all),
         TEST(a_denial_wins_and_is_named),
         TEST(a_host_is_an_address_or_a_network),
         TEST(roles_come_from_the_user_and_from_the_token),
