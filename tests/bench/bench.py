@@ -91,6 +91,8 @@ CASES = {
     "scrub": scrub.run,
     "lag_history_queries": lag_history.run_queries,
     "lag_history_sampling": lag_history.run_sampling,
+    "unused_groups_week": lag_history.run_unused_week,
+    "unused_groups_sampling": lag_history.run_unused_sampling,
     "alerts": alerts.run,
     "console_pages": console.run_pages,
     "console_beside": console.run_beside,

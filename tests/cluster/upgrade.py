@@ -36,6 +36,7 @@ from cluster import SECRET, Cluster, until
 from coordinating import group_on, wait_committed, with_plugin
 from damage import brief, fill_segments, verify
 from hosting import copies, hosts
+from lag_samples import QUICK, commit_many, query, sampled
 from lane_clients import Producing
 from metadata import (LIMIT, commit_until_the_log_is_cut, level, stored_levels,
                       wait_holds)
@@ -508,6 +509,75 @@ def test_verify_accepts_old_files_and_names_old_brokers(new_cluster):
         found, _ = verify(node, status=3 if old else 0)
         assert brief(found) == [("not_checked", [i], None, None) for i in old]
         assert all("older version" in f["text"] for f in found)
+
+
+def sample_lag(cluster, node, offset):
+    """One group moves and one rests, beside new records. Gives the time."""
+    cluster.produce("t", [b"x"] * 10)
+
+    def commit():
+        with cluster.controller().connect() as raw:
+            commit_many(raw, "t", {"live": [offset], "unused": [1]})
+        return True
+
+    until("the commits", commit)
+    return sampled(node.data)
+
+
+def history_of(node, until_ms):
+    return query(node.data, "select *, topic_created_at from lag_history "
+                 f"where at <= {until_ms}")[0]
+
+
+@only_if(OLD >= 10)
+def test_a_released_history_opens_whole_and_survives_a_rollback(new_cluster):
+    cluster = released(new_cluster(1, **QUICK, **{LIMIT: OLD}))
+    cluster.configure(peers=[])
+    node = cluster[1]
+    rows, at = [], 0
+    for offset, program in enumerate((RELEASED, PROGRAM, RELEASED, PROGRAM)):
+        node.program = program
+        node.settings[LIMIT] = NEW if offset == 3 else OLD
+        node.start()
+        if offset == 0:
+            cluster.create("t")
+        assert history_of(node, at) == rows
+        sample_lag(cluster, node, 2 * offset)
+        earlier, at = at, sample_lag(cluster, node, 2 * offset + 1)
+        assert history_of(node, earlier) == rows
+        rows = history_of(node, at)
+        node.stop()
+    assert not (node.data / "history.db.damaged").exists()
+
+    # A released command cannot read the new format, and says so.
+    node.start()
+    node.program = RELEASED
+    done = node.cli("sql", "--csv",
+                    f"select * from lag_history where at = {at}")
+    assert (OLD == NEW) == ("unused" in done.stdout)
+    assert (OLD == NEW) != ("no samples" in done.stderr)
+
+
+@only_if(OLD >= 10)
+@pytest.mark.parametrize("keeper, asker", [
+    (RELEASED, PROGRAM), (PROGRAM, RELEASED)], ids=["of released", "of new"])
+def test_a_broker_reads_the_history_of_the_other_program(new_cluster, keeper,
+                                                         asker):
+    cluster = released(new_cluster(**QUICK))
+    one, two, three = cluster
+    one.program, two.program = keeper, asker
+    three.settings["history.keep"] = 0
+    cluster.start()
+    cluster.create("t", 1, 3)
+    two.stop()
+    first = sample_lag(cluster, one, 2)
+    last = sample_lag(cluster, one, 3)
+    cluster.start(two)
+    text = ("select at, group_id, offset, lag from lag_history "
+            f"where at in ({first}, {last}) order by 1, 2")
+    assert two.cli("sql", "--csv", text).stdout.split()[1:] == [
+        f"{first},live,2,8", f"{first},unused,1,9",
+        f"{last},live,3,17", f"{last},unused,1,19"]
 
 
 def test_a_data_folder_of_the_released_program_opens(new_cluster):

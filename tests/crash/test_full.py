@@ -19,7 +19,7 @@ import ask
 import calls
 import clients
 import load
-from lag_samples import QUICK, query, sampled
+from lag_samples import QUICK, history_problems, query, sampled
 from node import Closed
 from records import batch
 from volumes import BYTES, NOT_FOUND, NOT_LEADER, fill
@@ -134,8 +134,10 @@ def test_the_history_of_lag_waits_for_space(node, volume):
         until(lambda: "samples are missing" in node.told(), pause=0.2)
         assert query(node.data, "select count(*) from lag_history "
                                 f"where at = {before}") == ([(2,)], "")
+        until(lambda: "reserve" in history_problems(node.data)["missing"])
         assert delete(connection, "big") == 0, node.told()
         assert sampled(node.data)
+        until(lambda: not history_problems(node.data))
     node.stop()
 
 

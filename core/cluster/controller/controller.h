@@ -304,6 +304,11 @@ bool controller_had_own_logs(const struct controller *controller);
 bool controller_saw_all_in_sync(const struct controller *controller,
                                 const struct topic *topic, int32_t index);
 
+/* The cluster's time minus env_now_ms(). Unlike env_wall_ms(), it also corrects
+ * a difference of seconds. Of two clocks it takes the later one, so that
+ * nothing is dated before it happened. Control loop. */
+int64_t controller_agreed_clock_ms(const struct controller *controller);
+
 #define CONTROLLER_CLOCK_REMEDY                                                \
     "correct the wrong clock, and run NTP on all brokers"
 /* Says how this broker's clock differs from the others; null: it does not.

@@ -14,7 +14,7 @@
 
 /* A heartbeat with a longer round trip may have waited in a buffer. */
 enum { CLOCKS_ROUND_TRIP_MS_MAX = 5000 };
-enum { MINUTE_MS = 60000 };
+enum { CLOCKS_JITTER_MS = 500, MINUTE_MS = 60000 };
 
 void controller_clocks_hear(struct controller *controller, int32_t from,
                             const struct control_heartbeat *beat)
@@ -90,6 +90,8 @@ void controller_clocks_review(struct controller *controller)
     struct clocks_verdict verdict = clocks_compare(controller, &arena);
 
     clocks->verdict = verdict;
+    clocks->late_clock_ms =
+        verdict.late_median_ms - env_now_ms(controller->env);
     controller->env->clocks->early_ms = verdict.median_ms;
     controller->env->clocks->late_ms = verdict.late_median_ms;
     loops_set_cluster_wall(controller->options.loops,
@@ -106,6 +108,20 @@ void controller_clocks_review(struct controller *controller)
         trace(TRACE_INFO, "this broker's clock agrees with the majority");
     }
     arena_reset(&arena);
+}
+
+/* A delayed heartbeat makes a peer's clock look earlier, but never later. */
+int64_t controller_agreed_clock_ms(const struct controller *controller)
+{
+    const struct controller_clocks *clocks = &controller->clocks;
+    int64_t own_ms = env_wall_ms(controller->env) - env_now_ms(controller->env);
+    int64_t behind_ms = clocks->late_clock_ms - own_ms;
+
+    return clocks->verdict.has_majority &&
+                   (behind_ms > CLOCKS_JITTER_MS ||
+                    behind_ms < -CLOCKS_ROUND_TRIP_MS_MAX)
+               ? clocks->late_clock_ms
+               : own_ms;
 }
 
 bool controller_clocks_are_due(const struct controller *controller)

@@ -48,6 +48,7 @@ struct controller_clocks {
     uint32_t count;
     bool has_heard; /* a heartbeat, even one without a clock */
     struct clocks_verdict verdict;
+    int64_t late_clock_ms; /* its later time minus the monotonic time */
 };
 
 struct controller_stop {

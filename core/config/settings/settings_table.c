@@ -179,9 +179,11 @@ const struct setting settings_scalars[] = {
             3650 * (int64_t)DAY, NULL, "30d",
             "How long a broker keeps these samples, and the rebalances; 0: it "
             "takes none."),
-    SETTING("history.size", SIZE, history.bytes, "256MiB", MIB,
-            (int64_t)MIB << 20, NULL, "1GiB",
-            "Most bytes of data/history.db. The oldest samples go first."),
+    SETTING(
+        "history.size", SIZE, history.bytes, "256MiB", MIB, (int64_t)MIB << 20,
+        NULL, "1GiB",
+        "Most bytes of data/history.db. The oldest samples go first, and "
+        "`tidemark doctor` reports it if they are younger than history.keep."),
 
     SETTING("defaults.partitions", INT, defaults.partitions, "1", 1, 100000,
             "num.partitions", "3",

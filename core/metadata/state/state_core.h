@@ -53,7 +53,8 @@ enum {
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     STATE_SCHEMA_OF_KEPT_PARTITIONERS = 11,  /* of topics that clients delete */
     STATE_SCHEMA_OF_GROWN_PARTITIONERS = 11, /* stored by add_partitions */
-    STATE_SCHEMA_ID_GAP = 100000, /* the least that a skip passes over */
+    STATE_SCHEMA_OF_RESTING_LAG = 11, /* the compact format of history.db */
+    STATE_SCHEMA_ID_GAP = 100000,     /* the least that a skip passes over */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,
 };

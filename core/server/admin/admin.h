@@ -25,6 +25,7 @@ struct coordinator;
 struct history;
 struct issuer;
 struct lag_history;
+struct lag_report;
 struct net;
 struct plugin_manager;
 struct registry_calls;
@@ -69,7 +70,8 @@ struct admin_options {
     struct console *console;
     struct registry_calls *registry;
     struct history *history;
-    struct lag_history *lag_history; /* NULL: it is off */
+    struct lag_history *lag_history;     /* NULL: it is off */
+    const struct lag_report *lag_report; /* the same */
     struct admin_http *http;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;

@@ -26,6 +26,7 @@ void live_gather_problems(struct problems *problems,
                                   .plugins = options->plugins,
                                   .workers = options->workers,
                                   .queues = survey->first,
+                                  .history = options->lag_report,
                                   .settings = options->settings,
                                   .tls = options->tls};
     problems_gather(problems, parts, arena);

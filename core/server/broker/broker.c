@@ -389,6 +389,7 @@ static void broker_open_admin(struct server *server)
         .scrub = server->scrub,
         .history = server->history,
         .lag_history = server->lag_history,
+        .lag_report = lag_history_report(server->lag_history),
         .http = server->http,
         .topic_defaults = settings_create_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),

@@ -11,6 +11,7 @@
 #include "io/loop/disk_meter.h"
 
 struct issuer;
+struct lag_report;
 struct plugin_manager;
 struct queue_survey;
 struct repair;
@@ -33,6 +34,7 @@ struct problems_options {
     struct plugin_manager *plugins;
     struct workers *workers;
     const struct queue_report *queues; /* in the arena of the list */
+    const struct lag_report *history;  /* NULL: lag_history is off */
     const struct settings *settings;
     struct tls_server *const *tls; /* of each listener; NULL: it has none */
 };
@@ -64,6 +66,7 @@ enum problem_kind {
     PROBLEM_PRODUCERS,   /* some wait for limits.producer_memory */
     PROBLEM_ORDER,       /* a barrier of keep_order has expired */
     PROBLEM_GROUPS,      /* limits.groups is nearly reached */
+    PROBLEM_HISTORY,     /* lag_history lacks samples, or is too short */
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
@@ -145,6 +148,7 @@ void problems_find_waiting_producers(struct problems *problems);
 void problems_find_lost_order(struct problems *problems);
 void problems_find_many_groups(struct problems *problems);
 void problems_find_unconfirmed_leaders(struct problems *problems);
+void problems_find_short_history(struct problems *problems);
 void problems_find_wrong_clock(struct problems *problems);
 void problems_find_moved_brokers(struct problems *problems);
 void problems_find_other_defaults(struct problems *problems);

@@ -1,9 +1,9 @@
 /* lag_history.c - when samples are taken, and how they reach the file.
  *
  * A round is a timer, a child, and a job on a disk thread. It begins shortly
- * before a whole step of the wall clock, and its sample gets the time of that
- * step. So the samples of all brokers have the same times, and no sample has an
- * offset that was committed after its time.
+ * before a whole step of the cluster's time, and its sample gets the time of
+ * that step. So the samples of all brokers have the same times, and no sample
+ * has an offset that was committed after its time.
  *
  * A single broker sets no timer after a step without activity. The steps until
  * the next activity repeat the last sample. In a cluster the timer always runs,
@@ -16,7 +16,8 @@
 #include "base/trace.h"
 #include "cluster/controller/controller.h"
 #include "coordinator/group/member_walk.h"
-#include "io/loop/child_run.h"
+#include "server/lag_history/lag_fetch.h"
+#include "server/lag_history/lag_watch_core.h"
 #include "server/metrics/activity.h"
 
 #include <stdlib.h>
@@ -24,6 +25,8 @@
 enum {
     LAG_LEAD_MS = 2000, /* before the step; at most half of it */
     LAG_CHILD_MS = 30000,
+    LAG_TIMES_MS_MIN = 1000, /* for behind_ms: half a step, within these two */
+    LAG_TIMES_MS_MAX = 10000,
     LAG_DRIFT_MS = 2000,      /* of the wall clock; more is a jump */
     LAG_FAILURES_TO_WARN = 2, /* an election or a stop can fail one round */
     LAG_QUIET_TO_SLEEP = 2,   /* rounds that begin after the last activity */
@@ -45,6 +48,7 @@ struct lag_round {
     struct lag_rebalances rebalances;
     int64_t idle_until_ms; /* 0: the broker was not asleep */
     bool is_last;          /* the job closes the file */
+    struct lag_cut cut;
     enum err err;
     struct why why;
 };
@@ -61,6 +65,8 @@ struct lag_history {
     uint64_t next_rebalance; /* the first that is unfinished or not stored */
     int failures;            /* of rounds in a row */
     struct why failure;      /* of the last round; empty: it had none */
+    struct lag_watch watch;
+    struct lag_fetch fetch;
 
     /* Wall time minus monotonic time: at the start, and at the last sleep. */
     int64_t opened_clock_ms;
@@ -73,6 +79,7 @@ struct lag_history {
     int64_t idle_until_ms; /* the end of the last sleep, until it is written */
 
     bool is_stopped; /* the controller and the coordinator may be gone */
+    int64_t stopped_clock_ms;
     struct lag_rebalances last_rebalances;
     void (*closed)(void *arg); /* NULL: nobody waits yet */
     void *closed_arg;
@@ -98,7 +105,14 @@ static int64_t lag_step_due(const struct lag_history *history, int64_t now_ms)
 
 static int64_t lag_clock_ms(const struct lag_history *history)
 {
-    return env_wall_ms(history->env) - env_now_ms(history->env);
+    return history->is_stopped
+               ? history->stopped_clock_ms
+               : controller_agreed_clock_ms(history->options.controller);
+}
+
+static int64_t lag_now_ms(const struct lag_history *history)
+{
+    return env_now_ms(history->env) + lag_clock_ms(history);
 }
 
 /* The time, but without a jump ahead since the clock was read. Such a jump must
@@ -115,7 +129,7 @@ static int64_t lag_steady_ms(const struct lag_history *history,
 static void lag_set_timer(struct lag_history *history)
 {
     int64_t every_ms = history->options.every_ms;
-    int64_t now_ms = env_wall_ms(history->env);
+    int64_t now_ms = lag_now_ms(history);
     int64_t step_ms = history->step_ms + every_ms;
 
     if (step_ms + every_ms / 2 <= now_ms || step_ms > now_ms + 3 * every_ms) {
@@ -197,25 +211,49 @@ static void lag_write_run(struct work *work)
         err = lag_db_write(&history->db, &round->update, &round->why);
     }
     round->err = err ? err : round->err;
+    round->cut = history->db.cut;
     if (round->is_last) {
         lag_db_close(&history->db);
     }
 }
 
-static void lag_free(struct lag_history *history)
+static void lag_free_if_closed(void *own)
 {
+    struct lag_history *history = own;
     void (*closed)(void *arg) = history->closed;
     void *arg = history->closed_arg;
 
+    if (closed == NULL || history->has_round || history->fetch.is_running) {
+        return;
+    }
     mem_free(history->path);
     mem_free(history);
     closed(arg);
+}
+
+static void lag_watch_round(struct lag_history *history)
+{
+    const struct lag_round *round = &history->round;
+    struct lag_outcome outcome = {
+        .now_ms = env_now_ms(history->env),
+        .has_majority = controller_may_lead(history->options.controller),
+        .err = round->err,
+        .why = round->why.text,
+        .missed = round->update.missed,
+        .cut = round->cut};
+
+    lag_watch_note(&history->watch, &outcome);
+    if (!round->err) {
+        lag_fetch_review(&history->fetch,
+                         round->update.is_first || round->update.missed > 1);
+    }
 }
 
 static void lag_plan_next(struct lag_history *history)
 {
     const struct lag_round *round = &history->round;
 
+    lag_watch_round(history);
     history->failures = round->err ? history->failures + 1 : 0;
     history->failure = round->err ? round->why : (struct why){""};
     if (history->failures == LAG_FAILURES_TO_WARN) {
@@ -253,8 +291,8 @@ static void lag_write_done(struct work *work)
     history->has_round = false;
     if (history->is_stopped && !was_last) {
         lag_start_write(history);
-    } else if (history->closed != NULL) {
-        lag_free(history);
+    } else {
+        lag_free_if_closed(history);
     }
 }
 
@@ -291,6 +329,7 @@ static void lag_start_write(struct lag_history *history)
                                        : lag_copy_rebalances(history);
     round->update.rebalances = round->rebalances.items;
     round->update.rebalances_count = round->rebalances.count;
+    round->update.clock_ms = lag_clock_ms(history);
     round->update.now_ms = env_expiry_time(
         history->env, lag_steady_ms(history, history->opened_clock_ms));
     round->idle_until_ms = lag_idle_until(history);
@@ -303,8 +342,7 @@ static void lag_start_write(struct lag_history *history)
 
 /* ---- the child ---- */
 
-/* The child keeps to LAG_SAMPLE_BYTES_MAX. After exit code 1, the output is the
- * reason. */
+/* The child keeps to LAG_SAMPLE_BYTES_MAX. */
 static void lag_child_ended(struct child_run *child, struct str output,
                             const char *failure)
 {
@@ -312,15 +350,8 @@ static void lag_child_ended(struct child_run *child, struct str output,
         container_of(child, struct lag_history, round.child);
     struct lag_round *round = &history->round;
 
-    if (failure == NULL) {
-        round->update.sample = output;
-    } else if (strcmp(failure, "exit code 1") == 0 && output.len > 0) {
-        round->err = why_set(&round->why, ERR_CLOSED, "%.*s", STR_ARG(output));
-    } else {
-        round->err =
-            why_set(&round->why, ERR_CLOSED,
-                    "the process that reads `lag` has ended (%s)", failure);
-    }
+    round->err = lag_child_error(child, output, failure, &round->why);
+    round->update.sample = round->err ? STR_NULL : output;
     lag_start_write(history);
 }
 
@@ -328,19 +359,18 @@ static void lag_start_child(struct lag_history *history)
 {
     const struct lag_history_options *options = &history->options;
     struct lag_round *round = &history->round;
+    int64_t times_ms = MAX(options->every_ms / 2, (int64_t)LAG_TIMES_MS_MIN);
 
     round->child = (struct child_run){
-        .loop = controller_loop(options->controller),
-        .argument = LAG_HISTORY_ARGUMENT,
-        .input =
-            JSON_PRINT(&round->arena,
-                       JSON_BYTES("data_folder", str_of(options->data_folder))),
+        .input = JSON_PRINT(
+            &round->arena,
+            JSON_BYTES("data_folder", str_of(options->data_folder)),
+            JSON_BOOL("compact", round->update.is_compact),
+            JSON_NUMBER("times_ms", MIN(times_ms, (int64_t)LAG_TIMES_MS_MAX))),
         .arena = &round->arena,
         .timeout_ms = LAG_CHILD_MS,
-        .serve = options->serve,
-        .serve_arg = options->arg,
         .done = lag_child_ended};
-    child_run_start(&round->child);
+    lag_child_start(&round->child, options);
 }
 
 /* Without groups the sample is empty, unless this broker's metadata is old. */
@@ -354,6 +384,9 @@ static void lag_begin_round(struct env_timer *timer)
     history->quiet_rounds =
         MIN(history->quiet_rounds + 1, (int)LAG_QUIET_TO_SLEEP);
     lag_await_activity(history);
+    round->update.is_compact =
+        controller_state(history->options.controller)->schema_version >=
+        STATE_SCHEMA_OF_RESTING_LAG;
     if (history->had_groups) {
         lag_start_child(history);
         return;
@@ -362,7 +395,7 @@ static void lag_begin_round(struct env_timer *timer)
         struct writer sample;
 
         writer_init(&sample, &round->arena, 16);
-        writer_varlong(&sample, env_wall_ms(history->env));
+        writer_varlong(&sample, env_now_ms(history->env));
         round->update.sample = writer_output(&sample);
     }
     lag_start_write(history);
@@ -408,8 +441,9 @@ void lag_history_read(struct lag_history *history,
 {
     read->history = history;
     read->idle_until_ms = lag_idle_until(history);
-    read->it.since_ms = env_wall_ms(history->env) - history->options.keep_ms -
-                        history->options.every_ms;
+    read->now_ms = lag_now_ms(history);
+    read->it.since_ms =
+        read->now_ms - history->options.keep_ms - history->options.every_ms;
     read->work = (struct work){.run = lag_read_run,
                                .done = lag_read_done,
                                .key = (uintptr_t)history,
@@ -436,6 +470,14 @@ struct lag_history *lag_history_open(const struct lag_history_options *options)
                                   .bytes_max = options->bytes_max};
     env_random(history->env, &history->db.run, sizeof(history->db.run));
     history->opened_clock_ms = history->sleep_clock_ms = lag_clock_ms(history);
+    history->watch = (struct lag_watch){.keep_ms = options->keep_ms,
+                                        .bytes_max = options->bytes_max};
+    history->fetch = (struct lag_fetch){.options = &history->options,
+                                        .db = &history->db,
+                                        .key = (uintptr_t)history,
+                                        .ended = lag_free_if_closed,
+                                        .arg = history};
+    lag_fetch_review(&history->fetch, true);
     history->waiter.notify = lag_hear_activity;
     list_init(&history->waiter.node);
     lag_await_activity(history);
@@ -450,13 +492,25 @@ struct lag_history *lag_history_open(const struct lag_history_options *options)
     return history;
 }
 
+const struct lag_report *lag_history_report(const struct lag_history *history)
+{
+    return history == NULL ? NULL : &history->watch.report;
+}
+
+struct lag_fetch *lag_history_fetch(struct lag_history *history)
+{
+    return &history->fetch;
+}
+
 void lag_history_stop(struct lag_history *history)
 {
     if (history == NULL) {
         return;
     }
-    history->is_stopped = true;
     history->last_rebalances = lag_copy_rebalances(history);
+    history->stopped_clock_ms = lag_clock_ms(history);
+    history->is_stopped = true;
+    lag_fetch_stop(&history->fetch);
     list_remove(&history->waiter.node);
     env_timer_stop(history->env, &history->timer);
     if (!child_run_kill(&history->round.child) && !history->has_round) {
@@ -473,7 +527,5 @@ void lag_history_close(struct lag_history *history, void (*done)(void *arg),
     }
     history->closed = done;
     history->closed_arg = arg;
-    if (!history->has_round) {
-        lag_free(history);
-    }
+    lag_free_if_closed(history);
 }

@@ -8,6 +8,7 @@
 #define LAG_HISTORY_LAG_HISTORY_H
 
 #include "io/loop/env.h"
+#include "server/health/lag_report.h"
 #include "server/lag_history/lag_db.h"
 
 #define LAG_HISTORY_ARGUMENT "--lag-sample" /* the child's only one */
@@ -16,6 +17,7 @@ struct activity;
 struct admin;
 struct controller;
 struct coordinator;
+struct lag_fetch;
 struct lag_history;
 
 /* All is borrowed: the folder until the close, the rest until the stop. */
@@ -43,6 +45,11 @@ void lag_history_stop(struct lag_history *history);
 void lag_history_close(struct lag_history *history, void (*done)(void *arg),
                        void *arg);
 
+/* The history's problems, up to date until the close. history: NULL gives NULL.
+ */
+const struct lag_report *lag_history_report(const struct lag_history *history);
+struct lag_fetch *lag_history_fetch(struct lag_history *history);
+
 /* Caller's memory, in use until done. */
 struct lag_history_read {
     /* One of the lag_db_read_ functions. It runs on a disk thread. */
@@ -53,6 +60,7 @@ struct lag_history_read {
         struct lag_history_read *read); /* later, on the control loop */
     enum err err;                       /* out */
     struct why why; /* without an error: why the last sample failed, or empty */
+    int64_t now_ms; /* out: by the clock that dates the samples */
 
     struct lag_history *history; /* private from here on */
     struct work work;

@@ -4,7 +4,7 @@
 #include "server/lag_history/lag_history_verbs.h"
 
 #include "coordinator/group/member_walk.h"
-#include "server/lag_history/lag_history.h"
+#include "server/lag_history/lag_fetch.h"
 
 enum { VERBS_ROW_BYTES = 256 << 10 };
 
@@ -60,6 +60,8 @@ static bool verbs_period_row(struct admin_call *call)
               JSON_NUMBER("first_at", period->first_ms),
               JSON_NUMBER("last_at", period->last_ms),
               JSON_NUMBER("every_ms", period->every_ms),
+              JSON_IF(period->is_compact && period->id != 0,
+                      JSON_NUMBER("chain", period->chain)),
               JSON_NUMBER("kept_from", own->read.it.since_ms),
               JSON_BOOL("local", !call->is_relayed));
     return true;
@@ -75,9 +77,11 @@ static void verbs_send_periods(struct lag_history_read *read)
         read->it.periods_count = 0;
     }
     if (!call->is_relayed) {
-        ADMIN_ROW(call, JSON_BOOL("is_off", call->options->lag_history == NULL),
-                  JSON_IF(read->why.text[0] != '\0',
-                          JSON_WORD("problem", read->why.text)));
+        ADMIN_ROW(
+            call, JSON_BOOL("is_off", call->options->lag_history == NULL),
+            JSON_IF(read->now_ms != 0, JSON_NUMBER("now_at", read->now_ms)),
+            JSON_IF(read->why.text[0] != '\0',
+                    JSON_WORD("problem", read->why.text)));
     }
     admin_rows(call, verbs_period_row, verbs_end);
 }
@@ -91,7 +95,7 @@ static void verbs_periods(struct admin_call *call)
     verbs_read(own);
 }
 
-/* ---- lag_history.changes ---- */
+/* ---- lag_history.changes and lag_history.last ---- */
 
 static bool verbs_changes_row(struct admin_call *call)
 {
@@ -131,7 +135,37 @@ static void verbs_changes(struct admin_call *call)
     own->read.it.period_id = jsontree_number(call->request, "period");
     own->read.it.first_ms = jsontree_number(call->request, "first_at");
     own->read.it.group_hash = jsontree_number(call->request, "group_hash");
+    own->read.it.reads_compact =
+        jsontree_member(call->request, "compact")->whole != 0;
     verbs_read(own);
+}
+
+static void verbs_last(struct admin_call *call)
+{
+    struct verbs_reading *own = verbs_begin(call);
+
+    own->read.select = lag_db_read_last;
+    own->read.done = verbs_send_changes;
+    verbs_read(own);
+}
+
+/* ---- lag_history.fetch ---- */
+
+static void verbs_fetch(struct admin_call *call)
+{
+    struct lag_history *history = call->options->lag_history;
+
+    if (history != NULL) {
+        struct lag_fetch *fetch = lag_history_fetch(history);
+
+        if (jsontree_member(call->request, "start")->whole != 0) {
+            lag_fetch_request(fetch);
+        }
+        ADMIN_ROW(call, JSON_BOOL("fetching", lag_fetch_is_under_way(fetch)),
+                  JSON_IF(fetch->failure.text[0] != '\0',
+                          JSON_WORD("problem", fetch->failure.text)));
+    }
+    admin_done(call);
 }
 
 /* ---- live.rebalances ---- */
@@ -193,6 +227,12 @@ const struct admin_verb lag_history_verbs[] = {
      "Gives the stored changes of the \"period\" that begins at \"first_at\"; "
      "\"group_hash\" selects one group.",
      verbs_changes, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+    {"lag_history.last", "Gives the states of this broker's last sample.",
+     verbs_last, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"lag_history.fetch",
+     "Tells whether this broker is fetching samples of other brokers; "
+     "\"start\":true makes it look for missing samples.",
+     verbs_fetch, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"live.rebalances",
      "Lists the last rebalances of consumer groups, the oldest first.",
      verbs_rebalances, ADMIN_ALL,

@@ -338,6 +338,76 @@ static struct cluster_left leave_look(struct cluster_verb *job, const void *arg)
     return left;
 }
 
+/* The answers of the staying brokers to lag_history.fetch. */
+struct leave_history {
+    const struct party *party;
+    bool is_first; /* the request starts their search */
+    bool is_fetching;
+    struct why problem; /* empty: none */
+};
+
+static void leave_take_history(void *arg, const struct jsontree *row,
+                               struct str text)
+{
+    struct leave_history *history = arg;
+    struct str problem = jsontree_member(row, "problem")->text;
+
+    (void)text;
+    history->is_fetching |= jsontree_member(row, "fetching")->whole != 0;
+    if (!str_is_null(problem)) {
+        (void)why_set(&history->problem, ERR_INVALID,
+                      "broker %d could not fetch all of lag_history, so older "
+                      "samples may be lost: %.*s",
+                      (int)jsontree_number(row, "broker"), STR_ARG(problem));
+    }
+}
+
+/* An older broker lacks the verb, and fetches nothing. */
+static struct cluster_left leave_look_at_history(struct cluster_verb *job,
+                                                 const void *arg)
+{
+    struct leave_history *history = *(struct leave_history *const *)arg;
+    const struct brokers *brokers = job->view.state.brokers;
+    struct why why;
+
+    history->is_fetching = false;
+    history->problem.text[0] = '\0';
+    for (int32_t i = 0; i < brokers->count; i++) {
+        const struct broker *broker = &brokers->items[i];
+
+        if (!broker->is_leaving && !party_has(history->party, broker->id)) {
+            enum err err =
+                ask_change(job->cli.place,
+                           JSON_GROUP(JSON_WORD("verb", "lag_history.fetch"),
+                                      JSON_NUMBER("broker", broker->id),
+                                      JSON_BOOL("start", history->is_first)),
+                           leave_take_history, history, &why);
+
+            if (err && err != ERR_UNKNOWN_VERB) {
+                history->problem = why;
+            }
+        }
+    }
+    history->is_first = false;
+    return (struct cluster_left){
+        .obstacle = history->is_fetching ? "copying lag_history" : NULL};
+}
+
+/* The leaving brokers may be the only ones with the older samples. */
+static enum err leave_hand_over_history(struct cluster_verb *job,
+                                        const struct party *party)
+{
+    struct leave_history own = {.party = party, .is_first = true};
+    struct leave_history *history = &own;
+    enum err err = cluster_wait(job, leave_look_at_history, &history,
+                                "no broker leaves: run this command again");
+
+    if (!err && own.problem.text[0] != '\0') {
+        print_warning(own.problem.text);
+    }
+    return err;
+}
+
 /* Lets the asked broker leave, or else all others of the party. */
 static enum err leave_some(struct cluster_verb *job, const struct party *all,
                            bool is_self)
@@ -381,7 +451,8 @@ static enum err leave_run(struct cluster_verb *job, struct party *party)
         return ERR_NONE;
     }
     party->self = job->view.self;
-    err = leave_some(job, party, false);
+    err = leave_hand_over_history(job, party);
+    err = err ? err : leave_some(job, party, false);
     /* The asked broker leaves last, because it reports the progress. */
     err = err ? err : leave_some(job, party, true);
     if (!err) {

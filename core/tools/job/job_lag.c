@@ -1,124 +1,100 @@
-/* job_lag.c - the child that takes one sample for `lag_history`.
+/* job_lag.c - the child that takes one sample for `lag_history`, or fetches
+ * samples of other brokers.
  *
- * It reads the table `lag`, so the history has that table's meaning. Its output
- * is the sample; or the reason, with exit code 1. */
+ * Its output is the sample or the copy; or the reason, with exit code 1. */
 #include "tools/job/job.h"
 
 #include "io/loop/child.h"
-#include "io/loop/cluster_time.h"
+#include "io/loop/clock.h"
 #include "server/admin/jobs.h"
 #include "server/lag_history/lag_history.h"
 #include "tools/client/ask.h"
+#include "tools/job/job_lag_private.h"
+#include "tools/sql/partition_live.h"
 #include "tools/sql/sql_ask.h"
 #include "tools/sql/sql_bounds.h"
 
 #include <stdlib.h>
 
-/* The values have the order of enum lag_value. */
-#define SAMPLE_QUERY(behind)                                                   \
-    "select \"offset\", end_offset, lag, lost, " behind ", now(), group_id, "  \
-    "topic, created_at, partition from lag join topics on name = topic "       \
-    "order by group_id, topic, partition"
-
-enum {
-    SAMPLE_NOW = LAG_VALUES,
-    SAMPLE_GROUP,
-    SAMPLE_TOPIC,
-    SAMPLE_CREATED_AT,
-    SAMPLE_PARTITION,
-};
-
-struct sample {
-    struct arena arena;
-    struct writer output;
-    struct arena state_arena;
-    struct writer state;
-    struct str group_id; /* of the state; null: there is none */
-    struct lag_row last; /* of the state */
-};
-
-/* struct sql_sink's columns. The query has its snapshot of the offsets. */
-static void sample_begin(void *arg, const struct str *names, size_t count)
+/* The marks are younger than the offsets, as in the view `lag`. */
+static enum err sample_set_marks(struct sql *sql,
+                                 const struct lag_draft_topic *topic,
+                                 struct why *why)
 {
-    struct sample *sample = arg;
+    for (int32_t i = 0; topic->partitions != NULL && i < topic->count; i++) {
+        struct lag_draft_partition *p = topic->partitions[i];
+        struct partition_range log = {0};
+        enum err err = p == NULL
+                           ? ERR_NOT_FOUND
+                           : partition_live_range(sql_partitions(sql),
+                                                  topic->name, i, &log, why);
 
-    (void)names;
-    (void)count;
-    sample->group_id = STR_NULL;
-    writer_init(&sample->output, &sample->arena, 4096);
-    writer_varlong(&sample->output, cluster_time_now_ms());
+        if (err && err != ERR_NOT_FOUND) {
+            return err;
+        }
+        if (!err && log.records_end >= 0) {
+            p->mark.values[LAG_OFFSET] = log.log_start;
+            p->mark.values[LAG_END_OFFSET] = log.high_watermark;
+            p->mark.values[LAG_RECORDS] = log.records_end - log.log_start;
+        }
+    }
+    return ERR_NONE;
 }
 
-static void sample_end_group(struct sample *sample)
+static void sample_take_last(void *arg, const struct jsontree *row)
 {
-    if (!str_is_null(sample->group_id)) {
-        writer_bytes(&sample->output, true, false,
-                     writer_output(&sample->state));
+    if (jsontree_number(row, "attached") > 0) {
+        writer_raw(arg, row->text.ptr, row->text.len);
     }
-    arena_reset(&sample->state_arena);
 }
 
-static bool sample_add_row(void *arg, const struct sql_value *values,
-                           size_t count)
+static enum err sample_draft(const struct sql_source *source, struct sql *sql,
+                             struct lag_draft *draft, int64_t *taken_ms,
+                             struct why *why)
 {
-    struct sample *sample = arg;
-    struct str group_id = values[SAMPLE_GROUP].bytes;
-    bool is_first =
-        str_is_null(sample->group_id) || !str_eq(group_id, sample->group_id);
-    struct lag_row row = {.topic_created_at = values[SAMPLE_CREATED_AT].whole,
-                          .partition = (int32_t)values[SAMPLE_PARTITION].whole};
-    int64_t *unread = &row.values[LAG_UNREAD_AT];
+    enum err err = job_lag_read_rows(sql, draft, taken_ms, why);
+    struct writer last;
 
-    (void)count;
-    if (is_first) {
-        sample_end_group(sample);
-        sample->group_id = arena_str(&sample->state_arena, group_id);
-        writer_init(&sample->state, &sample->state_arena, 256);
-        lag_state_begin(&sample->state, group_id);
+    for (size_t i = 0; !err && i < draft->topics_count; i++) {
+        err = sample_set_marks(sql, draft->topics[i], why);
     }
-    row.topic = arena_str(&sample->state_arena, values[SAMPLE_TOPIC].bytes);
-    for (int i = 0; i < LAG_VALUES; i++) {
-        row.values[i] =
-            values[i].kind == SQL_WHOLE ? values[i].whole : LAG_NULL;
-    }
-    if (*unread > 0) {
-        *unread = MAX(values[SAMPLE_NOW].whole - *unread, (int64_t)1);
-    }
-    lag_row_write(&sample->state, &row, is_first ? NULL : &sample->last);
-    sample->last = row;
-    return writer_total(&sample->output) <= LAG_SAMPLE_BYTES_MAX;
+    writer_init(&last, &draft->arena, 4096);
+    err = err ? err
+              : source->ask(source->arg,
+                            STR_LIT("{\"verb\":\"lag_history.last\"}"),
+                            sample_take_last, &last, why);
+    lag_draft_recall(draft, writer_output(&last));
+    return err;
 }
 
-/* One damaged batch fails behind_ms, and must not cost the offsets. */
-static enum err sample_take(struct sample *sample, char *folder,
+static enum err sample_take(const struct sql_source *source,
+                            const struct jsontree *input, struct writer *out,
                             struct why *why)
 {
-    struct sql_source source = sql_ask_source(folder);
-    struct sql_sink sink = {sample_begin, sample_add_row, sample, NULL};
-    struct sql_mistake mistake;
+    struct lag_draft draft = {0};
     struct sql *sql = NULL;
-    enum err err = ask_sync(folder, why);
+    int64_t taken_ms = 0;
+    enum err err = ask_sync(source->data_folder, why);
 
     err = err ? err
-              : sql_open(&(struct sql_options){.source = &source,
+              : sql_open(&(struct sql_options){.source = source,
                                                .memory_bytes =
                                                    sql_bounds_default_memory()},
                          &sql, why);
-    if (!err && sql_run(sql, STR_LIT(SAMPLE_QUERY("behind_ms")), &sink,
-                        &mistake) != ERR_NONE) {
-        err = sql_run(sql, STR_LIT(SAMPLE_QUERY("null")), &sink, &mistake);
-        *why = mistake.why;
+    err = err ? err : sample_draft(source, sql, &draft, &taken_ms, why);
+    if (!err) {
+        job_lag_find_times(sql, &draft,
+                           clock_now_us() / 1000 +
+                               jsontree_number(input, "times_ms"));
+        writer_varlong(out, taken_ms);
+        lag_draft_write(&draft, jsontree_member(input, "compact")->whole != 0,
+                        out);
     }
     sql_close(sql);
-    if (err) {
-        return err;
-    }
-    sample_end_group(sample);
-    return writer_total(&sample->output) <= LAG_SAMPLE_BYTES_MAX
-               ? ERR_NONE
-               : why_set(why, ERR_TOO_LARGE,
-                         "the table lag has too many rows; delete unused "
-                         "groups, or set history.keep = 0");
+    lag_draft_fini(&draft);
+    return err || writer_total(out) <= LAG_SAMPLE_BYTES_MAX
+               ? err
+               : why_set(why, ERR_TOO_LARGE, "the table lag has too many rows");
 }
 
 bool job_lag_is_meant(int argc, char **argv)
@@ -129,17 +105,21 @@ bool job_lag_is_meant(int argc, char **argv)
 
 int job_lag_main(void)
 {
-    struct sample sample = {0};
-    const struct jsontree *input = child_enter("tidemark-lag", &sample.arena);
-    struct str folder = jsontree_bytes(input, "data_folder", &sample.arena);
+    struct arena arena = {0};
+    const struct jsontree *input = child_enter("tidemark-lag", &arena);
+    struct str folder = jsontree_bytes(input, "data_folder", &arena);
+    struct sql_source source = sql_ask_source((char *)(uintptr_t)folder.ptr);
     struct why why = {""};
+    struct writer out;
     enum err err;
 
     sql_bounds_limit_memory(JOB_MEMORY_BYTES);
     ask_as_job();
-    err = sample_take(&sample, (char *)(uintptr_t)folder.ptr, &why);
-    child_write(err ? str_of(why.text) : writer_output(&sample.output));
-    arena_reset(&sample.state_arena);
-    arena_reset(&sample.arena);
+    writer_init(&out, &arena, 4096);
+    err = jsontree_number(input, "until") >= 0
+              ? job_lag_fetch(&source, input, &out, &why)
+              : sample_take(&source, input, &out, &why);
+    child_write(err ? str_of(why.text) : writer_output(&out));
+    arena_reset(&arena);
     return err ? EXIT_FAILURE : EXIT_SUCCESS;
 }

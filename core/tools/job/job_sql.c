@@ -341,6 +341,8 @@ static enum err query_run(struct query *query, struct str text,
             query->auth, &query->job->principal, ACL_DESCRIBE, ACL_TOPIC),
         .describes_no_group = !authorizer_allows_any(
             query->auth, &query->job->principal, ACL_DESCRIBE, ACL_GROUP),
+        .describes_all_groups = authorizer_allows_all(
+            query->auth, &query->job->principal, ACL_DESCRIBE, ACL_GROUP),
         .only_topic = jsontree_member(query->job->request, "only_topic")->text,
         .only_group = jsontree_member(query->job->request, "only_group")->text};
     struct sql_options options = {.source = &query->broker,

@@ -7,13 +7,18 @@
 
 #include <sqlite3.h>
 
-enum { CHART_POINTS = 360 };
+enum {
+    CHART_POINTS = 360,
+    /* With more resting rows to add up, a point takes only its first sample. */
+    CHART_RESTING_MAX = 2000,
+};
 
 /* The sums of a group's state, which many samples may repeat. */
 struct chart_sums {
     const struct lag_change *change;
     int64_t lag;       /* -1: unknown */
     int64_t unread_at; /* the oldest; 0: none */
+    size_t resting;    /* rows; with any, the sums hold for one sample */
 };
 
 struct chart {
@@ -26,25 +31,28 @@ struct chart {
     int64_t first_ms;
     int64_t step_ms;
     size_t count;
+    size_t resting;                /* rows in the last sample */
     int64_t lag[CHART_POINTS + 2]; /* -1: unknown */
     int64_t behind_ms[CHART_POINTS + 2];
 };
 
-static struct chart_sums chart_sum(const struct chart *chart,
+static struct chart_sums chart_sum(struct chart *chart,
                                    const struct lag_change *change)
 {
     const struct sql_viewer *viewer = chart->context->viewer;
     struct chart_sums sums = {.change = change};
     struct lag_rows rows = lag_rows_of(change->state);
+    struct lag_row whole;
 
-    while (sums.lag >= 0 && lag_rows_next(&rows)) {
-        const struct lag_row *row = &rows.row;
+    while (sums.lag >= 0 && lag_scan_next_row(&chart->scan, &rows, &whole)) {
+        const struct lag_row *row = &whole;
         int64_t unread_at = row->values[LAG_UNREAD_AT];
 
         if ((!str_is_null(chart->topic) && !str_eq(chart->topic, row->topic)) ||
             (viewer != NULL && !row_topic_is_shown(row->topic, viewer))) {
             continue;
         }
+        sums.resting += rows.row.is_resting;
         if (row->values[LAG_RECORDS] < 0 ||
             __builtin_add_overflow(sums.lag, row->values[LAG_RECORDS],
                                    &sums.lag)) {
@@ -86,6 +94,10 @@ static void chart_add_sample(struct chart *chart)
     int64_t behind_ms = 0;
     int64_t lag = 0;
 
+    if (chart->resting > CHART_RESTING_MAX && chart->lag[place] >= 0) {
+        return;
+    }
+    chart->resting = 0;
     if (chart->loads != scan->loads) {
         chart->loads = scan->loads;
         arena_reset(&chart->arena);
@@ -100,9 +112,10 @@ static void chart_add_sample(struct chart *chart)
         if (change == NULL) {
             continue;
         }
-        if (sums->change != change) {
+        if (sums->change != change || sums->resting > 0) {
             *sums = chart_sum(chart, change);
         }
+        chart->resting += sums->resting;
         if (sums->lag < 0 || __builtin_add_overflow(lag, sums->lag, &lag)) {
             return;
         }
@@ -155,6 +168,7 @@ static void chart_call(sqlite3_context *context, int count,
     struct chart chart = {.context = lag_reader_context(reader),
                           .topic = chart_name(values[1]),
                           .scan.is_quiet = true};
+    const struct sql_viewer *viewer = chart.context->viewer;
     int64_t now_ms = chart.context->now_ms;
     struct time_scope scope = {
         .from_ms = now_ms - MAX(sqlite3_value_int64(values[0]), 0),
@@ -164,6 +178,8 @@ static void chart_call(sqlite3_context *context, int count,
     enum err err = lag_scan_begin(&chart.scan, reader, &scope, &why);
 
     (void)count;
+    chart.scan.takes_totals = str_is_null(scope.names[0]) &&
+                              (viewer == NULL || viewer->describes_all_groups);
     while (!err && (err = lag_scan_next(&chart.scan, &why)) == ERR_NONE) {
         chart_add_sample(&chart);
     }

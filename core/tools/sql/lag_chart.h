@@ -5,7 +5,11 @@
  *
  * A name that is NULL matches all. A point has the largest sum of lag, and the
  * largest behind_ms, of the samples in its step; null is a gap. A query of the
- * table gives the same, but would take too long for a week of all groups. */
+ * table gives the same, but would take too long for a week of all groups.
+ *
+ * The chart of all groups reads only the stored totals, if the viewer may see
+ * them. Otherwise, beside thousands of unused offsets, a point has only the
+ * first sample of its step. */
 #ifndef SQL_LAG_CHART_H
 #define SQL_LAG_CHART_H
 

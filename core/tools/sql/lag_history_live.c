@@ -29,6 +29,7 @@ struct lag_cursor {
     size_t next_group; /* of the sample */
     const struct lag_change *change;
     struct lag_rows rows;
+    struct lag_row row;
 };
 
 static enum err lag_begin(void *own, void *arg, const struct time_scope *scope,
@@ -58,8 +59,9 @@ static enum err lag_next(void *own, struct why *why)
     enum err err = ERR_NONE;
 
     while (!err) {
-        if (cursor->change != NULL && lag_rows_next(&cursor->rows)) {
-            if (lag_is_wanted(cursor, cursor->rows.row.topic)) {
+        if (cursor->change != NULL &&
+            lag_scan_next_row(scan, &cursor->rows, &cursor->row)) {
+            if (lag_is_wanted(cursor, cursor->row.topic)) {
                 break;
             }
         } else if (cursor->next_group < scan->groups_count) {
@@ -79,7 +81,7 @@ static enum err lag_next(void *own, struct why *why)
 
 static int64_t lag_number(const struct lag_cursor *cursor, int column)
 {
-    const struct lag_row *row = &cursor->rows.row;
+    const struct lag_row *row = &cursor->row;
 
     switch (column) {
     case COLUMN_AT:
@@ -105,7 +107,7 @@ static int64_t lag_number(const struct lag_cursor *cursor, int column)
 static void lag_column(void *own, int column, sqlite3_context *result)
 {
     const struct lag_cursor *cursor = own;
-    const struct lag_row *row = &cursor->rows.row;
+    const struct lag_row *row = &cursor->row;
     char time[PRINT_TIME_BYTES];
     int64_t number;
 

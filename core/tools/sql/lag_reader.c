@@ -2,21 +2,21 @@
 #include "tools/sql/lag_reader.h"
 
 #include "base/array.h"
-#include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "tools/cli/print.h"
 #include "tools/sql/lag_timeline_core.h"
-#include "tools/sql/viewer.h"
 
 #include <stdlib.h>
 
-enum { LAG_GAP_SAMPLES = 2 };
+enum { LAG_GAP_SAMPLES = 2, LAG_CLOCKS_DIFFER_MS = 5000 };
 
 /* A period, as its broker lists it. */
 struct lag_listed {
     int64_t broker; /* -1: the asked broker */
     int64_t id;
     int64_t first_ms;
+    int64_t chain; /* periods of one chain have the same changes */
+    bool is_compact;
     struct lag_span span; /* the part that is kept and has passed */
     bool is_gone;         /* it could not be read */
 };
@@ -30,6 +30,7 @@ struct lag_reader {
     /* Of the scan that ended last. SQLite begins a new scan for each run of a
      * correlated subquery. */
     struct lag_loaded spare;
+    int64_t now_ms; /* by the clock that dates the samples */
     bool has_local;
     bool has_others;
     bool is_off;        /* on the asked broker, like the next */
@@ -38,6 +39,18 @@ struct lag_reader {
 
 /* ---- periods ---- */
 
+/* The samples have the cluster's time, which this machine may not have.
+ * cluster_ms: -1 from an older broker. */
+static int64_t reader_choose_now(const struct lag_reader *reader,
+                                 int64_t cluster_ms)
+{
+    int64_t own_ms = reader->context->now_ms;
+
+    return cluster_ms < 0 || llabs(cluster_ms - own_ms) < LAG_CLOCKS_DIFFER_MS
+               ? own_ms
+               : cluster_ms;
+}
+
 static void reader_take_period(void *arg, const struct jsontree *row)
 {
     struct lag_reader *reader = arg;
@@ -45,16 +58,21 @@ static void reader_take_period(void *arg, const struct jsontree *row)
     struct lag_listed period = {
         .broker = is_local ? -1 : jsontree_number(row, "broker"),
         .id = jsontree_number(row, "period"),
-        .first_ms = jsontree_number(row, "first_at")};
+        .first_ms = jsontree_number(row, "first_at"),
+        .is_compact = jsontree_member(row, "chain")->kind == JSONTREE_WHOLE};
 
+    period.chain =
+        period.is_compact ? jsontree_number(row, "chain") : period.id;
     if (jsontree_member(row, "is_off")->kind == JSONTREE_BOOL) {
         reader->is_off = jsontree_member(row, "is_off")->whole != 0;
+        reader->now_ms =
+            reader_choose_now(reader, jsontree_number(row, "now_at"));
         reader->problem =
             arena_str(&reader->arena, jsontree_member(row, "problem")->text);
     } else if (is_local != reader->has_others) {
         period.span = (struct lag_span){
             MAX(period.first_ms, jsontree_number(row, "kept_from")),
-            MIN(jsontree_number(row, "last_at"), reader->context->now_ms),
+            MIN(jsontree_number(row, "last_at"), reader->now_ms),
             jsontree_number(row, "every_ms"), reader->periods_count};
         *ARRAY_PUSH_LEAN(&reader->arena, reader->periods,
                          reader->periods_count) = period;
@@ -93,7 +111,7 @@ static enum err reader_cover(struct lag_reader *reader, int64_t from_ms,
 
     return !err && lag_timeline_find_gap(&reader->timeline,
                                          MAX(from_ms, (int64_t)0), to_ms,
-                                         reader->context->now_ms, 1, &gap)
+                                         reader->now_ms, 1, &gap)
                ? reader_list(reader, true, why)
                : err;
 }
@@ -181,7 +199,7 @@ static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
     while (!scan->is_quiet && gap.first_ms == INT64_MIN &&
            gap.last_ms < MAX(a_ms, b_ms) &&
            lag_timeline_find_gap(&scan->reader->timeline, from_ms,
-                                 MAX(a_ms, b_ms), context->now_ms,
+                                 MAX(a_ms, b_ms), scan->reader->now_ms,
                                  LAG_GAP_SAMPLES, &gap)) {
         reader_explain_gap(scan->reader, &gap, &why);
         time_warn(context, scan_name_gap(scan, &gap), "%s", why.text);
@@ -212,14 +230,15 @@ static void scan_check_empty(const struct lag_scan *scan)
 enum err lag_reader_find_sample(struct lag_reader *reader, int64_t *at_ms,
                                 struct why *why)
 {
-    int64_t asked_ms = MIN(MAX(*at_ms, (int64_t)0), reader->context->now_ms);
-    enum err err = reader_cover(reader, asked_ms, asked_ms, why);
+    enum err err = reader_list(reader, false, why);
+    int64_t asked_ms = MIN(MAX(*at_ms, (int64_t)0), reader->now_ms);
     const struct lag_span *span;
     struct lag_gap gap = {asked_ms, asked_ms};
 
     if (*at_ms > reader->context->now_ms + TIME_CLOCKS_DIFFER_MS) {
         return why_set(why, ERR_INVALID, "the time " TIME_IS_FUTURE);
     }
+    err = err ? err : reader_cover(reader, asked_ms, asked_ms, why);
     *at_ms = asked_ms;
     span = lag_timeline_find(&reader->timeline, at_ms, true);
     if (!err && (span == NULL || asked_ms - *at_ms >= span->every_ms)) {
@@ -227,10 +246,9 @@ enum err lag_reader_find_sample(struct lag_reader *reader, int64_t *at_ms,
         *at_ms = asked_ms;
         span = lag_timeline_find(&reader->timeline, at_ms, true);
     }
-    if (err || (span != NULL &&
-                !lag_timeline_find_gap(&reader->timeline, *at_ms, asked_ms,
-                                       reader->context->now_ms, LAG_GAP_SAMPLES,
-                                       &gap))) {
+    if (err || (span != NULL && !lag_timeline_find_gap(
+                                    &reader->timeline, *at_ms, asked_ms,
+                                    reader->now_ms, LAG_GAP_SAMPLES, &gap))) {
         return err;
     }
     reader_explain_gap(reader, &gap, why);
@@ -239,137 +257,42 @@ enum err lag_reader_find_sample(struct lag_reader *reader, int64_t *at_ms,
 
 /* ---- the changes of a period ---- */
 
-struct lag_loading {
-    struct writer bytes;
-    bool is_gone;
-};
-
-static void scan_take_bytes(void *arg, const struct jsontree *row)
-{
-    struct lag_loading *loading = arg;
-
-    loading->is_gone |= jsontree_member(row, "is_gone")->whole != 0;
-    if (jsontree_number(row, "attached") > 0) {
-        writer_raw(&loading->bytes, row->text.ptr, row->text.len);
-    }
-}
-
-/* By group, and then in the order in which they came. */
-static int scan_compare_changes(const void *a, const void *b)
-{
-    const struct lag_change *x = a;
-    const struct lag_change *y = b;
-    int order = str_cmp(x->group_id, y->group_id);
-
-    return order != 0
-               ? order
-               : (x->state.ptr > y->state.ptr) - (x->state.ptr < y->state.ptr);
-}
-
-static bool scan_shows_group(const struct lag_scan *scan, struct str id)
-{
-    const struct sql_viewer *viewer = scan->reader->context->viewer;
-
-    return viewer == NULL || viewer->may_describe(viewer->arg, ACL_GROUP, id);
-}
-
-/* False: the bytes are damaged. */
-static bool scan_parse(struct lag_scan *scan, struct str bytes)
-{
-    struct lag_change *changes = NULL;
-    size_t count = 0;
-    struct reader r;
-
-    reader_init(&r, bytes.ptr, bytes.len);
-    while (reader_left(&r) > 0) {
-        if (!lag_change_read(
-                &r, ARRAY_PUSH_LEAN(&scan->loaded.arena, changes, count))) {
-            return false;
-        }
-    }
-    if (count > 1) {
-        qsort(changes, count, sizeof(*changes), scan_compare_changes);
-    }
-    for (size_t at = 0, end = 0; at < count; at = end) {
-        struct str id = changes[at].group_id;
-
-        while (end < count && str_eq(id, changes[end].group_id)) {
-            end++;
-        }
-        if (scan_shows_group(scan, id)) {
-            *ARRAY_PUSH_LEAN(&scan->loaded.arena, scan->loaded.groups,
-                             scan->loaded.count) =
-                (struct lag_group){id, &changes[at], end - at, 0};
-        }
-    }
-    return true;
-}
-
-/* Errors: ERR_NOT_FOUND (the period is gone, or its broker does not answer),
- * and those of the source. */
-static enum err scan_load(struct lag_scan *scan, size_t number, struct str only,
-                          struct why *why)
-{
-    const struct sql_source *source = scan->reader->context->source;
-    const struct lag_listed *period = &scan->reader->periods[number];
-    struct lag_loading loading = {0};
-    enum err err = ERR_NONE;
-
-    arena_reset(&scan->loaded.arena);
-    scan->loaded.period = scan->loaded.count = 0;
-    scan->loaded.groups = NULL;
-    scan->loads++;
-    scan->loaded.only = arena_str(&scan->loaded.arena, only);
-    writer_init(&loading.bytes, &scan->loaded.arena, 4096);
-    if (period->id != 0) {
-        err = source->ask(
-            source->arg,
-            JSON_PRINT(
-                &scan->loaded.arena, JSON_WORD("verb", "lag_history.changes"),
-                JSON_IF(period->broker >= 0,
-                        JSON_NUMBER("broker", period->broker)),
-                JSON_NUMBER("period", period->id),
-                JSON_NUMBER("first_at", period->first_ms),
-                JSON_IF(!str_is_null(only),
-                        JSON_NUMBER("group_hash", lag_group_hash(only)))),
-            scan_take_bytes, &loading, why);
-    }
-    if (err && (period->broker < 0 || err != ERR_INVALID)) {
-        return err;
-    }
-    if (err || loading.is_gone ||
-        !scan_parse(scan, writer_output(&loading.bytes))) {
-        return ERR_NOT_FOUND;
-    }
-    scan->loaded.period = number + 1;
-    return ERR_NONE;
-}
-
-static int scan_compare_group(const void *id, const void *group)
-{
-    return str_cmp(*(const struct str *)id,
-                   ((const struct lag_group *)group)->id);
-}
-
-/* A join asks for one group after another, and so gets all at once. */
+/* A join asks for one group after another, and so gets all at once.
+ * Errors: as lag_chain_load(). */
 static enum err scan_enter(struct lag_scan *scan, size_t number,
                            struct why *why)
 {
-    struct str wanted = scan->scope.names[0];
+    const struct lag_listed *period = &scan->reader->periods[number];
+    const struct time_context *context = scan->reader->context;
+    struct lag_chain_query query = {.source = context->source,
+                                    .viewer = context->viewer,
+                                    .broker = period->broker,
+                                    .period = period->id,
+                                    .first_ms = period->first_ms,
+                                    .chain = period->chain,
+                                    .only = scan->scope.names[0]};
+    struct lag_loaded *loaded = &scan->loaded;
+    struct str wanted = query.only;
+    bool is_there = lag_chain_is_loaded(loaded, &query);
     enum err err = ERR_NONE;
 
-    if (scan->loaded.period != number + 1) {
-        err = scan_load(scan, number, wanted, why);
-    } else if (!str_is_null(scan->loaded.only) &&
-               (str_is_null(wanted) || !str_eq(scan->loaded.only, wanted))) {
-        err = scan_load(scan, number, STR_NULL, why);
+    if (scan->takes_totals && period->is_compact) {
+        query.kind = LAG_TOTALS;
+        query.only = wanted = STR_LIT("");
+        is_there = lag_chain_is_loaded(loaded, &query);
+    } else if (is_there && !str_is_null(loaded->query.only) &&
+               (str_is_null(wanted) || !str_eq(loaded->query.only, wanted))) {
+        query.only = STR_NULL;
+        is_there = false;
     }
-    scan->groups = scan->loaded.groups;
-    scan->groups_count = scan->loaded.count;
-    if (!str_is_null(wanted) && scan->loaded.count > 0) {
-        scan->groups =
-            bsearch(&wanted, scan->loaded.groups, scan->loaded.count,
-                    sizeof(*scan->loaded.groups), scan_compare_group);
+    if (!is_there) {
+        scan->loads++;
+        err = lag_chain_load(loaded, &query, why);
+    }
+    scan->groups = loaded->groups;
+    scan->groups_count = loaded->count;
+    if (!str_is_null(wanted)) {
+        scan->groups = lag_chain_find_group(loaded, wanted);
         scan->groups_count = scan->groups != NULL;
     }
     return err;
@@ -436,15 +359,21 @@ enum err lag_scan_next(struct lag_scan *scan, struct why *why)
 const struct lag_change *lag_scan_state(const struct lag_scan *scan,
                                         struct lag_group *group)
 {
-    while (group->known < group->count &&
-           group->changes[group->known].at_ms <= scan->at_ms) {
-        group->known++;
+    return lag_group_at(group, scan->at_ms);
+}
+
+bool lag_scan_next_row(struct lag_scan *scan, struct lag_rows *rows,
+                       struct lag_row *out)
+{
+    if (!lag_rows_next(rows)) {
+        return false;
     }
-    while (group->known > 0 &&
-           group->changes[group->known - 1].at_ms > scan->at_ms) {
-        group->known--;
+    *out = rows->row;
+    if (out->is_resting) {
+        lag_row_complete(out,
+                         lag_chain_find_mark(&scan->loaded, out, scan->at_ms));
     }
-    return group->known == 0 ? NULL : &group->changes[group->known - 1];
+    return true;
 }
 
 void lag_scan_fini(struct lag_scan *scan)

@@ -2,11 +2,11 @@
  *
  * The asked broker's samples come first. The other brokers are asked only if it
  * lacks some, so a query does not wait for them without need. A scan has one
- * period in memory, and warns when it passes a gap. */
+ * chain in memory, and warns when it passes a gap. */
 #ifndef SQL_LAG_READER_H
 #define SQL_LAG_READER_H
 
-#include "server/lag_history/lag_sample_core.h"
+#include "tools/sql/lag_chain.h"
 #include "tools/sql/time_table.h"
 
 struct lag_reader;
@@ -18,23 +18,6 @@ struct time_context *lag_reader_context(const struct lag_reader *reader);
 void lag_reader_forget(struct lag_reader *reader);
 void lag_reader_close(struct lag_reader *reader);
 
-/* A group of the period that a scan has loaded. */
-struct lag_group {
-    struct str id;
-    const struct lag_change *changes; /* by time */
-    size_t count;
-    size_t known; /* private: so many were not after the last sample */
-};
-
-/* Private: the changes of one period. */
-struct lag_loaded {
-    struct arena arena;
-    size_t period;   /* its number, from 1; 0: none is loaded */
-    struct str only; /* the only group that is loaded; null: all are */
-    struct lag_group *groups;
-    size_t count;
-};
-
 /* Zero before the first lag_scan_begin(). */
 struct lag_scan {
     int64_t at_ms;    /* of the current sample */
@@ -44,6 +27,8 @@ struct lag_scan {
     size_t groups_count;
     size_t loads;  /* changes whenever `groups` gets other members */
     bool is_quiet; /* the caller sets it if gaps need no warning */
+    /* The caller sets it if one state with the totals of all groups will do. */
+    bool takes_totals;
 
     struct lag_reader *reader; /* private from here on */
     struct time_scope scope;
@@ -64,6 +49,9 @@ MUST_USE enum err lag_scan_next(struct lag_scan *scan, struct why *why);
 /* The group's rows in the current sample; NULL: it had none. */
 const struct lag_change *lag_scan_state(const struct lag_scan *scan,
                                         struct lag_group *group);
+/* lag_rows_next() for that state. out: whole, also if the stored row rests. */
+MUST_USE bool lag_scan_next_row(struct lag_scan *scan, struct lag_rows *rows,
+                                struct lag_row *out);
 void lag_scan_fini(struct lag_scan *scan);
 
 /* The time of the last sample up to this one.

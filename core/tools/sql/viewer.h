@@ -23,6 +23,7 @@ struct sql_viewer {
     bool is_superuser;
     bool describes_no_topic; /* of any possible name */
     bool describes_no_group;
+    bool describes_all_groups;
     /* Null, or the only topic and group whose stored rows the query needs. The
      * table of topics also keeps the topic's views and its dead letters. */
     struct str only_topic;

@@ -1,10 +1,17 @@
 """Waits for samples of `lag_history`, on brokers that take one each second."""
 
+import collections
+import gzip
 import json
+import struct
 import subprocess
 import time
 
+from crc32c import crc32c
+
 import clients
+from calls import ask
+from records import record
 from waiting import until
 
 QUICK = {"history.every": "1s"}
@@ -29,6 +36,40 @@ def query(folder, text):
     ], done.stderr
 
 
+def commit_many(raw, topic, offsets):
+    """offsets: {group: the offset of each partition}"""
+    for group, of_group in offsets.items():
+        answer = raw.call(
+            "OffsetCommit",
+            7,
+            GroupId=group,
+            Topics=[
+                {
+                    "Name": topic,
+                    "Partitions": [
+                        {"PartitionIndex": index, "CommittedOffset": offset}
+                        for index, offset in enumerate(of_group)
+                    ],
+                }
+            ],
+        )
+        for part in answer["Topics"][0]["Partitions"]:
+            assert part["ErrorCode"] == 0, answer
+
+
+def spread_batch(values, first_ms):
+    """A gzip batch whose records are a second apart, as event times may be."""
+    body = b"".join(
+        record(i, None, value, timestamp_delta=1000 * i)
+        for i, value in enumerate(values)
+    )
+    count = len(values)
+    times = (first_ms, first_ms + 1000 * (count - 1))
+    tail = struct.pack(">hiqqqhii", 1, count - 1, *times, -1, -1, -1, count)
+    tail += gzip.compress(body)
+    return struct.pack(">qiiBI", 0, len(tail) + 9, 0, 2, crc32c(tail)) + tail
+
+
 def sampled(folder):
     """Waits until the newest sample equals `lag`, and gives its time."""
     columns = "group_id, topic, partition, offset, end_offset, lag, lost"
@@ -43,3 +84,15 @@ def sampled(folder):
         return at and at > begun and now == then and at
 
     return until(newest, 90, pause=0.4)
+
+
+def history_problems(folder):
+    """{cause: text and remedy} of the kind `history`; "" for other causes."""
+    return collections.defaultdict(
+        str,
+        {
+            row["cause"]: f"{row['text']}: {row['remedy']}"
+            for row in ask(f"{folder}/admin.sock", {"verb": "live.problems"})
+            if row.get("problem") == "history"
+        },
+    )

@@ -186,9 +186,13 @@ def move_samples(folder, begin):
     hour = 3_600_000
     with contextlib.closing(sqlite3.connect(f"{folder}/history.db")) as db:
         [(group, change)] = db.execute(
-            "select group_hash, change from changes order by rowid desc limit 1"
+            "select group_hash, change from changes where group_hash = ? "
+            "order by rowid desc limit 1",
+            (crc32c(b"night") >> 1,),
         )
-        db.executescript("delete from changes; delete from periods")
+        db.executescript(
+            "delete from changes; delete from periods; delete from links"
+        )
         for number, hours in enumerate([(0, 58), (62, 96)], 1):
             first, last = (begin + at * hour for at in hours)
             moved = zigzag(first) + change[len(zigzag(first)) : -4]
