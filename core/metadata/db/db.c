@@ -42,6 +42,7 @@ enum {
     DB_RETRY_MS = 200,
     DB_PAUSE_MS = 10,        /* from the begin of one transaction to the next */
     DB_HELD_PAUSE_MS = 1000, /* the same, while a reader holds the WAL */
+    DB_HELD_REPORT_MS = 15000, /* longer than a query of ours, by default */
     DB_PAGE_BYTES = 4096,
     DB_WAL_PAGES_MIN = 16,
     DB_WAL_PAGES_MAX = 1000,
@@ -610,17 +611,23 @@ static void db_check_wal(struct env_timer *timer)
  * check of the WAL. Waiters and large backlogs do not wait for that. */
 static bool db_spares_wal(const struct db *db)
 {
-    return db->wal.is_held && !db->wants_wal_check && db->checkpoint == NULL &&
-           db->closed == NULL && list_is_empty(&db->waits) &&
-           db_backlog_bytes(db) < DB_KEEP_BYTES;
+    return db->is_sparing_wal && !db->wants_wal_check &&
+           db->checkpoint == NULL && db->closed == NULL &&
+           list_is_empty(&db->waits) && db_backlog_bytes(db) < DB_KEEP_BYTES;
 }
 
 /* After a job: publishes the state of the WAL, and logs when it changes. */
 static void db_note_wal(struct db *db)
 {
-    struct db_wal wal = {(int64_t)db->wal_pages * DB_PAGE_BYTES,
-                         db->wal_is_held};
+    int64_t now_ms = env_now_ms(db->env);
+    struct db_wal wal = {.bytes = (int64_t)db->wal_pages * DB_PAGE_BYTES};
 
+    if (!db->is_sparing_wal) {
+        db->held_since_ms = now_ms;
+    }
+    db->is_sparing_wal = db->wal_is_held;
+    wal.is_held =
+        db->wal_is_held && now_ms - db->held_since_ms >= DB_HELD_REPORT_MS;
     if (wal.is_held && !db->wal.is_held) {
         trace(TRACE_WARN,
               "a program keeps a read transaction open on \"%s\": its WAL has "
@@ -631,7 +638,7 @@ static void db_note_wal(struct db *db)
         trace(TRACE_INFO, "no reader holds the WAL of \"%s\" any more",
               db->path);
     }
-    if (wal.is_held) {
+    if (db->is_sparing_wal) {
         env_timer_set(db->env, &db->wal_check, DB_HELD_PAUSE_MS);
     }
     db->wal = wal;

@@ -160,7 +160,8 @@ size_t db_backlog_bytes(const struct db *db);
 struct db_wal {
     int64_t bytes; /* in use, as of the last transaction */
     /* An open read transaction has let it grow to twice its usual size. Until
-     * that ends, transactions are a second apart unless somebody waits. */
+     * that ends, transactions are a second apart unless somebody waits. This is
+     * set only after 15 s, because any short query can hold the WAL. */
     bool is_held;
 };
 

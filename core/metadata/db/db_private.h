@@ -30,6 +30,8 @@ struct db {
     int64_t rested_ms;      /* when it may */
     bool pausing;
     struct db_wal wal;
+    bool is_sparing_wal;        /* wal_is_held, as of the last job */
+    int64_t held_since_ms;      /* with is_sparing_wal */
     struct env_timer wal_check; /* while the WAL is held */
     bool wants_wal_check;
     struct work work;

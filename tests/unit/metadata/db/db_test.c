@@ -19,6 +19,7 @@ struct node {
     struct simclock clock;
     struct simenv *sim;
     struct meta *meta;
+    uint64_t wal_bytes;
     struct arena arena;
     bool closed;
     bool failed;
@@ -46,6 +47,7 @@ static enum err node_try_open(struct node *n)
     struct topic_settings defaults;
     struct meta_options options = {.path = n->path,
                                    .defaults = &defaults,
+                                   .wal_bytes = n->wal_bytes,
                                    .failed = node_failed,
                                    .arg = n};
 
@@ -423,6 +425,37 @@ static void a_reader_that_stays_holds_back_only_the_checkpoint(void **unused)
     reader_exec(sql, "commit");
     assert_int_equal(node_checkpoint(&n), ERR_NONE);
     assert_int_equal(n.checkpoint.index, 55);
+    sqlite3_close(sql);
+    node_fini(&n);
+}
+
+/* A query of our own can block two checkpoints in a row. */
+static void only_a_reader_that_stays_is_reported(void **unused)
+{
+    struct node n;
+    sqlite3 *sql;
+
+    node_init(&n, 4);
+    n.wal_bytes = 1; /* the least */
+    node_open(&n);
+    node_begin(&n);
+    node_say(&n, "topic t A 1");
+    node_rest(&n);
+    sql = reader_open(n.path);
+    for (int round = 0; round < 2; round++) {
+        reader_exec(sql, "begin");
+        reader_ask(sql, "select * from offsets", &n.arena);
+        for (int i = 0; i < 50; i++) {
+            node_say(&n, "commit g -1 A:0:1");
+            simclock_run_for_ms(&n.clock, 200);
+            assert_false(meta_db_wal(n.meta).is_held);
+        }
+        simclock_run_for_ms(&n.clock, 20000);
+        assert_true(meta_db_wal(n.meta).is_held);
+        reader_exec(sql, "commit");
+        node_rest(&n);
+        assert_false(meta_db_wal(n.meta).is_held);
+    }
     sqlite3_close(sql);
     node_fini(&n);
 }
@@ -1695,6 +1728,7 @@ int main(void)
         cmocka_unit_test(the_commands_of_a_turn_are_one_transaction),
         cmocka_unit_test(transactions_begin_ten_milliseconds_apart),
         cmocka_unit_test(a_reader_that_stays_holds_back_only_the_checkpoint),
+        cmocka_unit_test(only_a_reader_that_stays_is_reported),
         cmocka_unit_test(a_writer_from_outside_only_delays),
         cmocka_unit_test(a_wait_ends_when_readers_see_all_that_was_applied),
         cmocka_unit_test(a_file_that_may_not_grow_only_delays),
