@@ -188,6 +188,12 @@ void csv_input_end(struct csv_input *csv)
                 "if \"%.60s\" is wrong, save it as \"CSV UTF-8\"\n",
                 csv->table.western_cell.ptr);
     }
+    if (!str_is_null(csv->table.guarded_cell) && !csv->is_surveying) {
+        fprintf(stderr,
+                "note: removed the apostrophe that guards cells such as "
+                "\"%.*s\" against formulas; write two to keep one\n",
+                CSV_SHOWN(csv->table.guarded_cell));
+    }
     csv_record_fini(&csv->record);
     csv_table_fini(&csv->table);
     arena_reset(&csv->arena);

@@ -85,6 +85,21 @@ static enum err table_recode(struct csv_table *table,
     return ERR_NONE;
 }
 
+/* Removes the apostrophe that `sql --csv` and others put before a formula. */
+static void table_remove_guards(struct csv_table *table,
+                                const struct table_row *row)
+{
+    for (size_t i = 0; i < row->count; i++) {
+        struct str cell = row->cells[i].text;
+
+        row->cells[i].text = csv_decode(cell, CSV_SAFE, NULL);
+        if (row->cells[i].text.len < cell.len &&
+            str_is_null(table->guarded_cell)) {
+            table->guarded_cell = arena_str(&table->arena, cell);
+        }
+    }
+}
+
 /* Whether a title looks like data. Years are common titles. */
 static bool table_is_data(struct str title)
 {
@@ -212,6 +227,9 @@ enum err csv_table_read(struct csv_table *table, struct csv_reader *reader,
     }
     err = err ? err : table_check_row(&row, why);
     err = err ? err : table_recode(table, &row, reader->arena, why);
+    if (!err) {
+        table_remove_guards(table, &row);
+    }
     if (err || !row.is_filled || table_is_header(table, &row)) {
         return err;
     }

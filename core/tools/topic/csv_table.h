@@ -12,6 +12,8 @@ struct csv_table {
     int64_t header_line; /* 0: it is not read yet */
     /* The first cell that was read as Windows-1252; null: none. */
     struct str western_cell;
+    /* The first cell that lost its guard against formulas; null: none. */
+    struct str guarded_cell;
     bool is_unicode; /* it has UTF-8 beyond ASCII, or came as UTF-16 */
     char separator;  /* private from here on */
     struct arena arena;

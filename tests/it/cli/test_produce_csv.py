@@ -65,6 +65,18 @@ def test_a_file_gives_the_same_records_however_it_is_saved(site, how):
     assert [row["key"] for row in rows] == ["12345", "007"]
 
 
+def test_the_output_of_sql_loses_its_guards_against_formulas(site):
+    cells = {"-a": "+49 30 123", "b": "'=1", "c": "'tis", "d": "-1 2"}
+    content = site.run("sql", "--csv", "select " + ", ".join(
+        "'{}' as [{}]".format(text.replace("'", "''"), name)
+        for name, text in cells.items()))[0]
+    assert "'+49 30 123" in content
+    rows = produce(site, content, "--key-column=-a")
+    assert values(rows) == [cells] and rows[0]["key"] == "+49 30 123"
+    said = site.run("produce", "guarded", "--csv", "a.csv")[1]
+    assert said.count("removed the apostrophe") == 1
+
+
 def test_numbers_keep_their_digits(site):
     rows = produce(site, "a;b;c;d\n-.125;+1,50;1.0E+400;0.1234567890123456789")
     assert rows[0]["value"] == (
