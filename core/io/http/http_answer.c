@@ -156,6 +156,17 @@ void http_conn_answer(struct http_conn *conn, int status, const char *type,
                              .status = status, .type = type, .body = body});
 }
 
+/* Whether the request begins with "METHOD PATH", although it is refused. */
+static bool http_conn_has_path(const struct http_conn *conn, const char *path)
+{
+    struct str rest = str_sub(conn->bytes, conn->count);
+    struct str target;
+
+    (void)http_list_next(&rest, ' ');
+    target = http_list_next(&rest, ' ');
+    return str_eq(http_list_next(&target, '?'), str_of(path));
+}
+
 void http_conn_refuse(struct http_conn *conn, int status, const char *text)
 {
     const struct http_server_options *options = &conn->server->options;
@@ -173,7 +184,9 @@ void http_conn_refuse(struct http_conn *conn, int status, const char *text)
                             : "Allow: GET, HEAD\r\n";
     }
     conn->keeps_alive = false;
-    if (options->refuse != NULL) {
+    if (options->refuse != NULL &&
+        (options->refuse_path == NULL ||
+         http_conn_has_path(conn, options->refuse_path))) {
         options->refuse(conn, status, answer.fields, text);
     } else {
         http_conn_send(conn, &answer);
@@ -191,6 +204,7 @@ void http_conn_stream(struct http_conn *conn, const char *type,
     }
     conn->body = body;
     conn->keeps_alive = conn->keeps_alive && !conn->is_1_0;
+    http_conn_set_reset(conn, conn->is_1_0);
     http_text_open(&text);
     http_write_header(conn, text.out,
                       &(struct http_answer){
@@ -235,6 +249,15 @@ static void http_conn_continue(struct http_conn *conn)
     env_timer_set(conn->server->env, &conn->server->turn, 0);
 }
 
+void http_conn_resume(struct http_conn *conn)
+{
+    must(conn->body != NULL && conn->body->is_paused);
+    conn->body->is_paused = false;
+    if (!conn->is_closing) {
+        http_conn_continue(conn);
+    }
+}
+
 static void http_conn_send_part(struct http_conn *conn, struct http_text *part,
                                 bool is_last)
 {
@@ -276,7 +299,9 @@ static void http_conn_make_part(struct http_conn *conn)
     if (part.bytes == 0 && !is_last) {
         fclose(part.out);
         free(part.text);
-        http_conn_continue(conn);
+        if (!conn->body->is_paused) {
+            http_conn_continue(conn);
+        }
         return;
     }
     http_conn_send_part(conn, &part, is_last);

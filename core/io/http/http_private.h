@@ -70,6 +70,7 @@ struct http_conn {
     bool is_head;           /* of the request, as the next two */
     bool is_1_0;
     bool keeps_alive;
+    bool resets;     /* see http_conn_set_reset() */
     bool is_last;    /* no other request is read */
     bool is_closing; /* uv_close() was called */
     bool is_closed;
@@ -83,6 +84,8 @@ void http_conn_next(struct http_conn *conn);
 void http_conn_watch(struct http_conn *conn);
 /* The answer has left: waits for the next request, or for the client's end. */
 void http_conn_answered(struct http_conn *conn);
+/* Whether the end of this process, too, resets the connection. */
+void http_conn_set_reset(struct http_conn *conn, bool resets);
 /* Frees a closed connection unless its handler has yet to answer. */
 void http_conn_free_maybe(struct http_conn *conn);
 
@@ -97,7 +100,7 @@ void http_content_end(struct http_conn *conn);
 
 /* An answer is due from here on. */
 void http_conn_take(struct http_conn *conn);
-/* Answers with a sentence; no other request is read. */
+/* Answers the request in conn->bytes with a sentence; no other one is read. */
 void http_conn_refuse(struct http_conn *conn, int status, const char *text);
 /* Sends bytes that are not part of an answer. bytes: from mem_; taken. */
 void http_conn_send_raw(struct http_conn *conn, char *bytes, size_t count);

@@ -83,6 +83,18 @@ void http_conn_close(struct http_conn *conn)
     }
 }
 
+void http_conn_set_reset(struct http_conn *conn, bool resets)
+{
+    struct linger linger = {.l_onoff = resets};
+    int fd;
+
+    if (conn->resets != resets &&
+        uv_fileno((const uv_handle_t *)&conn->tcp, &fd) == 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+        conn->resets = resets;
+    }
+}
+
 bool http_conn_is_gone(const struct http_conn *conn)
 {
     struct pollfd poller = {.events = POLLRDHUP};
@@ -209,11 +221,10 @@ static void http_conn_next_header(struct http_conn *conn)
     if (header_bytes > 0) {
         http_conn_ask(conn, header_bytes);
     } else if (conn->count == HTTP_SERVER_HEADER_BYTES_MAX) {
-        conn->count = 0;
         conn->is_head = false; /* the last request may have been one */
         http_conn_take(conn);
-        http_conn_refuse(conn, 400,
-                         "The header of a request has at most 16 KiB.");
+        http_conn_refuse(conn, 400, HTTP_SERVER_LONG_HEADER);
+        conn->count = 0;
     } else if (conn->count > 0 && (unsigned char)conn->bytes[0] < ' ' &&
                conn->bytes[0] != '\r' && conn->bytes[0] != '\n') {
         http_conn_close_stranger(conn);
@@ -287,6 +298,7 @@ static void http_conn_wait(struct http_conn *conn, int64_t wait_ms)
 
 void http_conn_answered(struct http_conn *conn)
 {
+    http_conn_set_reset(conn, false); /* a reset would drop unsent bytes */
     conn->has_begun = conn->count > 0;
     conn->content.left_bytes = 0;
     if (conn->keeps_alive) {

@@ -26,6 +26,8 @@ enum {
     HTTP_SERVER_SMALL_CONTENT_BYTES = 64 << 10,
 };
 
+#define HTTP_SERVER_LONG_HEADER "The header of a request has at most 16 KiB."
+
 struct loop;
 struct http_server;
 struct tls_server;
@@ -44,6 +46,7 @@ struct http_server_options {
      * NULL: they are sent as plain text. */
     void (*refuse)(struct http_conn *conn, int status, const char *fields,
                    const char *sentence);
+    const char *refuse_path; /* refuse serves only this path; NULL: all */
     /* Ends with http_conn_answer(), _send() or _stream(), now or later, also
      * when the client has gone. request: valid until it returns. */
     void (*handle)(void *arg, struct http_conn *conn,
@@ -114,11 +117,16 @@ struct http_body {
      * time, and ends as soon as the client closes its connection. */
     void (*ask)(struct http_body *body);
     const char *fields; /* as in struct http_answer */
+    /* Set by a part that writes nothing: the next one waits for
+     * http_conn_resume(). */
+    bool is_paused;
 };
 
 /* An answer with status 200. body: in use until its end(). */
 void http_conn_stream(struct http_conn *conn, const char *type,
                       struct http_body *body);
+/* Lets the paused body make its next part. */
+void http_conn_resume(struct http_conn *conn);
 /* Sends the part that was asked for; copied. Only the last one may be empty,
  * and the body's end() may be called within this call. */
 void http_conn_give(struct http_conn *conn, struct str part, bool is_last);

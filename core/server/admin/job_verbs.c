@@ -380,7 +380,8 @@ const struct admin_verb admin_job_verbs[] = {
      "Runs a \"query\" with the caller's rights; \"timeout_ms\", "
      "\"memory_bytes\" and \"rows\" may lower its limits, and \"only_topic\" "
      "and \"only_group\" leave out the stored rows of others. With the "
-     "\"format\" json or csv, it formats one query with \"params\" for /sql.",
+     "\"format\" json, csv or raw_csv, it formats one query with "
+     "\"params\" for /sql.",
      job_start_sql, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"sql.require",
      "Fails unless SQL may show the caller the records of a \"topic\", or the "

@@ -4,6 +4,7 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
+#include "server/console/sql_call_core.h"
 
 /* In every answer. The last field makes nginx pass rows on at once. */
 #define CONSOLE_FIELDS                                                         \
@@ -115,10 +116,13 @@ static void console_handle(void *arg, struct http_conn *conn,
     struct site *site = arg;
     struct str name = browser_call_name(request->path);
 
-    if (!str_is_null(name)) {
-        console_call(site, name, conn, request);
-    } else if (str_eq(request->path, STR_LIT("/sql"))) {
+    if (str_eq(request->path, STR_LIT("/sql"))) {
         sql_call_answer(site, conn, request);
+    } else if (request->is_chunked) {
+        console_refuse(conn, 411,
+                       "only /sql takes chunks: send Content-Length");
+    } else if (!str_is_null(name)) {
+        console_call(site, name, conn, request);
     } else if (request->is_post) {
         console_refuse(conn, 404, "the path of a POST is /sql or /api/VERB");
     } else if (site->is_declared &&
@@ -155,9 +159,12 @@ static enum err console_add_site(struct site model,
         .loop = console->options.loop,
         .name = model.listener->name,
         .rules = {.own_host = model.listener->advertise_host,
-                  .takes_post = true},
+                  .takes_post = true,
+                  .chunked_bytes_max = SQL_CALL_QUERY_BYTES_MAX},
         .fields = CONSOLE_FIELDS,
         .tls = tls,
+        .refuse = sql_call_refuse_header,
+        .refuse_path = "/sql",
         .handle = console_handle,
         .arg = site};
     enum err err =

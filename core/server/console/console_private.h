@@ -86,6 +86,9 @@ void verb_call_answer(struct site *site, const struct login *login,
                       const struct http_request *request);
 void sql_call_answer(struct site *site, struct http_conn *conn,
                      const struct http_request *request);
+/* http_server_options.refuse, for /sql. */
+void sql_call_refuse_header(struct http_conn *conn, int status,
+                            const char *fields, const char *sentence);
 
 /* verb_call.c */
 

@@ -13,6 +13,8 @@
 #include "base/memtext.h"
 #include "server/console/sql_call_core.h"
 
+#define SQL_CALL_TOO_LARGE "the content exceeds 1 MiB"
+
 enum { SQL_CALL_HELD_BYTES = 1 << 20 };
 
 struct sql_call {
@@ -238,11 +240,20 @@ static void sql_call_start(void *arg, struct str content)
     const char *trouble = str_is_null(content)
                               ? "the client has left"
                               : console_trouble(call->site->console);
+    int refusal = http_conn_content_refusal(call->login.conn);
     struct arena arena = {0};
     struct str line;
     struct why why;
 
-    if (trouble != NULL) {
+    if (refusal != 0) {
+        sql_call_refuse(
+            call, refusal,
+            refusal == 413 ? SQL_CALL_TOO_LARGE
+            : refusal == 503
+                ? CONSOLE_NO_ROOM
+                : "the chunks of the content are malformed: check the client "
+                  "and its proxy, or send Content-Length");
+    } else if (trouble != NULL) {
         sql_call_refuse(call, 503, trouble);
     } else if (sql_call_line(&call->asked, content, &arena, &line, &why)) {
         sql_call_refuse(call, 400, why.text);
@@ -265,6 +276,18 @@ static void sql_call_logged_in(struct program_login *login,
     call->principal = principal_copy(principal, &call->arena);
     if (!http_conn_read_content(login->conn, sql_call_start, call)) {
         sql_call_refuse(call, 503, CONSOLE_NO_ROOM);
+    }
+}
+
+void sql_call_refuse_header(struct http_conn *conn, int status,
+                            const char *fields, const char *sentence)
+{
+    if (strcmp(sentence, HTTP_SERVER_LONG_HEADER) == 0) {
+        console_refuse(conn, 413,
+                       "the URL and the header exceed 16 KiB: POST the "
+                       "content " SQL_CALL_JSON " instead");
+    } else {
+        console_refuse_with(conn, status, fields, sentence);
     }
 }
 
@@ -291,7 +314,7 @@ void sql_call_answer(struct site *site, struct http_conn *conn,
     } else if (trouble != NULL) {
         sql_call_refuse(call, 503, trouble);
     } else if (request->content_bytes > SQL_CALL_QUERY_BYTES_MAX) {
-        sql_call_refuse(call, 413, "the query exceeds 1 MiB");
+        sql_call_refuse(call, 413, SQL_CALL_TOO_LARGE);
     } else if (!login_cache_check(site->console, &call->login, request)) {
         sql_call_refuse(call, 401,
                         "/sql always needs a login: send a user and password "

@@ -3,6 +3,7 @@
 #include "server/console/sql_call_core.h"
 
 #include "base/base64.h"
+#include "base/jsonscan.h"
 #include "base/jsonwrite.h"
 #include "base/text.h"
 #include "server/admin/admin_protocol.h"
@@ -123,13 +124,15 @@ static enum err sql_call_read_url(struct str rest, struct arena *arena,
         err = item.len == 0 ? ERR_NONE
                             : sql_call_read_option(item, arena, values, why);
     }
-    *out = (struct sql_asked){
-        .query = values[OPTION_QUERY],
-        .params = values[OPTION_PARAMS],
-        .is_csv = str_eq(values[OPTION_FORMAT], STR_LIT("csv"))};
-    if (!err && !out->is_csv && !str_is_null(values[OPTION_FORMAT]) &&
-        !str_eq(values[OPTION_FORMAT], STR_LIT("json"))) {
-        return why_set(why, ERR_INVALID, "format must be json or csv");
+    *out = (struct sql_asked){.query = values[OPTION_QUERY],
+                              .params = values[OPTION_PARAMS],
+                              .format = str_is_null(values[OPTION_FORMAT])
+                                            ? STR_LIT("json")
+                                            : values[OPTION_FORMAT]};
+    out->is_csv = str_eq(out->format, STR_LIT("csv")) ||
+                  str_eq(out->format, STR_LIT("raw_csv"));
+    if (!err && !out->is_csv && !str_eq(out->format, STR_LIT("json"))) {
+        return why_set(why, ERR_INVALID, "format must be json, csv or raw_csv");
     }
     return err ? err
                : sql_call_read_kinds(values[OPTION_WARNINGS], &out->accepted,
@@ -165,12 +168,78 @@ static struct str sql_call_decode(struct str content, struct arena *arena)
     return str_sub(bytes, count + text_decode_end(&text, bytes + count));
 }
 
+/* Takes a member of the content into *query or *params. */
+static enum err sql_call_read_member(struct str name,
+                                     struct jsonscan_value value,
+                                     struct jsonscan_value *query,
+                                     struct str *params, struct why *why)
+{
+    bool is_query = str_eq(name, STR_LIT("query"));
+
+    if (!is_query && !str_eq(name, STR_LIT("params"))) {
+        return why_set(why, ERR_INVALID,
+                       "the content has the unknown member \"%.*s\"; it takes "
+                       "query and params, and other options go into the URL",
+                       (int)MIN(name.len, (size_t)100), name.ptr);
+    }
+    if (!str_is_null(is_query ? query->text : *params)) {
+        return why_set(why, ERR_INVALID, "the request has \"%.*s\" twice",
+                       STR_ARG(name));
+    }
+    if (is_query) {
+        *query = value;
+    } else {
+        /* The job refuses all but an object. */
+        *params = value.kind == JSONSCAN_OBJECT ? value.text : STR_LIT("[]");
+    }
+    return ERR_NONE;
+}
+
+/* If the content in *query is SQL_CALL_JSON, replaces it by its query. No query
+ * begins with a brace. */
+static enum err sql_call_unwrap(struct str *query, struct str *params,
+                                struct arena *arena, struct why *why)
+{
+    struct jsonscan scan = {.at = query->ptr, .end = query->ptr + query->len};
+    struct jsonscan_value text = {.text = STR_NULL};
+    struct jsonscan_value name;
+    struct jsonscan_value value;
+    struct jsonscan_level level;
+    enum err err = ERR_NONE;
+    char *bytes;
+
+    if (!jsonscan_enter(&scan, &level) || !level.is_object) {
+        return ERR_NONE;
+    }
+    while (!err && jsonscan_member(&scan, &level, &name) &&
+           jsonscan_read(&scan, &value)) {
+        err = sql_call_read_member(name.text, value, &text, params, why);
+    }
+    if (err) {
+        return err;
+    }
+    if (scan.failed || !jsonscan_ends(&scan)) {
+        return why_set(why, ERR_INVALID,
+                       "the content begins with {, but is not JSON; send the "
+                       "query itself, or " SQL_CALL_JSON);
+    }
+    if (text.kind != JSONSCAN_TEXT || jsonscan_has_half_pair(text.text)) {
+        return why_set(why, ERR_INVALID,
+                       "the content needs a text as \"query\", without half a "
+                       "surrogate pair");
+    }
+    bytes = arena_raw(arena, text.text.len);
+    *query = str_sub(bytes, jsonscan_unescape(text.text, bytes));
+    return ERR_NONE;
+}
+
 enum err sql_call_line(const struct sql_asked *asked, struct str content,
                        struct arena *arena, struct str *line, struct why *why)
 {
     struct str query = str_is_null(asked->query)
                            ? sql_call_decode(content, arena)
                            : asked->query;
+    struct str params = asked->params;
 
     if (!str_is_null(asked->query) && content.len > 0) {
         return why_set(why, ERR_INVALID,
@@ -182,19 +251,21 @@ enum err sql_call_line(const struct sql_asked *asked, struct str content,
                        "line %d of the query is not UTF-8: encode it as UTF-8",
                        text_line_at(query, text_utf8(query)));
     }
-    if (sql_call_begins(query, "query=") || sql_call_begins(query, "{")) {
+    if (sql_call_begins(query, "query=")) {
         return why_set(why, ERR_INVALID,
-                       "send the query itself as the content, not a form or "
-                       "JSON; params and format go into the URL");
+                       "send the query itself as the content, or " SQL_CALL_JSON
+                       ", but not a form");
+    }
+    if (content.len > 0 && sql_call_unwrap(&query, &params, arena, why)) {
+        return ERR_INVALID;
     }
     /* Escapes could make the line six times as long as the query. */
-    *line = arena_printf(
-        arena, "%s\n",
-        JSON_PRINT(arena, JSON_WORD("verb", "sql"),
-                   JSON_BASE64("query_base64", query),
-                   JSON_WORD("format", asked->is_csv ? "csv" : "json"),
-                   JSON_OPTIONAL(JSON_TEXT("params", asked->params)))
-            .ptr);
+    *line = arena_printf(arena, "%s\n",
+                         JSON_PRINT(arena, JSON_WORD("verb", "sql"),
+                                    JSON_BASE64("query_base64", query),
+                                    JSON_TEXT("format", asked->format),
+                                    JSON_OPTIONAL(JSON_TEXT("params", params)))
+                             .ptr);
     return ERR_NONE;
 }
 

@@ -8,10 +8,13 @@
 
 enum { SQL_CALL_QUERY_BYTES_MAX = 1 << 20, SQL_CALL_FIELD = 1 };
 
+#define SQL_CALL_JSON "{\"query\":\"...\",\"params\":{...}}"
+
 /* The options in the URL. */
 struct sql_asked {
     struct str query;  /* null: it is in the content */
     struct str params; /* JSON that the job checks; null: there are none */
+    struct str format; /* "json", "csv" or "raw_csv" */
     bool is_csv;
     unsigned accepted; /* a bit for each enum sql_warning that may pass */
 };
@@ -20,8 +23,8 @@ struct sql_asked {
  * and why. out: its texts are in the arena. */
 int sql_call_read(const struct http_request *request, struct arena *arena,
                   struct sql_asked *out, struct why *why);
-/* Makes the line for admin.sock, in the arena. content: empty for a GET.
- * Errors: ERR_INVALID. */
+/* Makes the line for admin.sock, in the arena. content: the query, or
+ * SQL_CALL_JSON; empty for a GET. Errors: ERR_INVALID. */
 MUST_USE enum err sql_call_line(const struct sql_asked *asked,
                                 struct str content, struct arena *arena,
                                 struct str *line, struct why *why);

@@ -287,10 +287,12 @@ static enum err query_open_format(struct query *query, struct str format,
                                   struct str *text, struct why *why)
 {
     bool is_json = str_eq(format, STR_LIT("json"));
+    bool is_raw = str_eq(format, STR_LIT("raw_csv"));
     FILE *out;
 
-    if (!is_json && !str_eq(format, STR_LIT("csv"))) {
-        return why_set(why, ERR_INVALID, "\"format\" must be json or csv");
+    if (!is_json && !is_raw && !str_eq(format, STR_LIT("csv"))) {
+        return why_set(why, ERR_INVALID,
+                       "\"format\" must be json, csv or raw_csv");
     }
     out = fopencookie(query, "w",
                       (cookie_io_functions_t){.write = query_send_part});
@@ -300,7 +302,7 @@ static enum err query_open_format(struct query *query, struct str format,
     query->out =
         (struct sql_out){.out = out,
                          .format = is_json ? SQL_FORMAT_JSON : SQL_FORMAT_CSV,
-                         .csv_style = CSV_SAFE,
+                         .csv_style = is_raw ? CSV_RAW : CSV_SAFE,
                          .is_array = is_json,
                          .rows_max = INT64_MAX};
     return query_take_only(text, why);

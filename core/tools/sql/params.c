@@ -150,8 +150,7 @@ static enum err params_write(FILE *out, struct param *list, struct str token,
     if (param == NULL) {
         return why_set(
             why, ERR_INVALID,
-            "the parameter %.*s has no value; add \"%.*s\" to params "
-            "in the URL",
+            "the parameter %.*s has no value; add \"%.*s\" to params",
             STR_ARG(token), (int)token.len - 1, token.ptr + 1);
     }
     param->is_used = true;

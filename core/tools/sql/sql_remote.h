@@ -11,8 +11,8 @@
  * that are computed from time columns. {"stale":true} says that the tables may
  * be out of date.
  *
- * With "format":"json" or "csv", the request has one query, and "params" may be
- * a text with a JSON object (params.h). The formatted result then replaces
+ * With "format":"json", "csv" or "raw_csv", the request has one query, and
+ * "params" may be a text with a JSON object (params.h). The result replaces
  * "columns" and "row", in parts: {"text":"body","base64":"..."}. Warnings that
  * arise together then share a line, because one of them may end the answer:
  * {"warnings":[{"warning":"...","kind":"query"},...]}. */

@@ -7,8 +7,10 @@ import json
 import os
 import re
 import select
+import socket
 import subprocess
 import time
+import uuid
 
 import pytest
 
@@ -127,6 +129,9 @@ def test_the_answer_is_that_of_the_command(shop):
     text = rows(shop, query, format="csv")
     assert text == shop.run("sql", "--csv", query)
     assert ",'=1+1," in text
+    text = rows(shop, query, format="raw_csv")
+    assert text == shop.run("sql", "--csv", "--raw", query)
+    assert ",=1+1," in text
     nothing = "select topic, lag from lag where 0"
     assert rows(shop, nothing) == []
     assert rows(shop, nothing, format="csv") == "topic,lag\n"
@@ -207,9 +212,17 @@ def test_a_parameter_is_checked_like_a_constant(shop):
     ("select 1; select 2", {}, "several queries"),
     ("select '\0'", {}, "NUL byte"),
     (b"select\n'K\xf6ln'", {}, "line 2 of the query is not UTF-8"),
-    ("query=select+1", {}, "not a form or JSON"),
-    ('{"query":"select 1"}', {}, "not a form or JSON"),
-    ("select 1", {"format": "xml"}, "json or csv"),
+    ("query=select+1", {}, "not a form"),
+    ('{"query":"select 1"', {}, "is not JSON"),
+    ('{"query":"select 1"} x', {}, "is not JSON"),
+    ('{"query":1}', {}, 'a text as "query"'),
+    ('{"params":{}}', {}, 'a text as "query"'),
+    ('{"query":"select \\ud800"}', {}, "surrogate"),
+    ('{"query":"select 1","query":"select 2"}', {}, '"query" twice'),
+    ('{"query":"select 1","format":"csv"}', {}, 'unknown member "format"'),
+    ('{"query":"select 1","params":{}}', {"params": {}}, '"params" twice'),
+    ('{"query":"select :g","params":[1]}', {}, "not a JSON object"),
+    ("select 1", {"format": "xml"}, "json, csv or raw_csv"),
     ("select 1", {"warnings": "no"}, "must be allow"),
     ("select 1", {"g": "billing"}, 'unknown option "g"'),
     ("select :g", {}, ":g has no value"),
@@ -230,7 +243,7 @@ def test_a_parameter_is_checked_like_a_constant(shop):
      {"params": {"n": "lag"}}, "choose a column"),
     ("select 1 in (" + ":g," * 200 + "1)", {"params": {"g": "x" * 9000}},
      "exceeds 1 MiB"),
-], ids=range(28))
+], ids=range(36))
 def test_a_mistake_gets_400(shop, query, options, words):
     assert words in refusal(shop, 400, query, **options)
 
@@ -244,6 +257,47 @@ def test_a_bad_url_or_size_is_refused(shop):
     longest = "select 1 as n /*".ljust((1 << 20) - 2, "\1") + "*/"
     assert rows(shop, longest) == [{"n": 1}]
     assert "1 MiB" in refusal(shop, 413, longest + " ")
+
+
+def test_long_parameters_go_into_the_content(shop):
+    query = "select count(*) as n, :g as g from json_each(:ids)"
+    params = {"ids": json.dumps([str(uuid.uuid4()) for _ in range(500)]),
+              "g": "K\u00f6ln"}
+    assert "content" in refusal(shop, 413, query, params=params)
+    content = json.dumps({"params": params, "query": query}, indent=1)
+    assert rows(shop, " " + content) == [{"n": 500, "g": "K\u00f6ln"}]
+    assert rows(shop, '{"query":"select \\"a\\"\\n from (select 1 as a)"}',
+                format="csv") == "a\n1\n"
+    assert rows(shop, '{"query":"select :n as n"}', params={"n": 2}) == [
+        {"n": 2}]
+
+
+def test_the_refusals_of_the_server_are_json_too(shop):
+    for line, status in ("PUT /sql", 405), ("POST /sql?format=csv", 411):
+        head, body = shop.plain.send_raw(
+            f"{line} HTTP/1.1\r\nHost: localhost\r\n\r\n").split(b"\r\n\r\n")
+        assert int(head.split()[1]) == status and "error" in json.loads(body)
+    answer = shop.plain.get("/sqlite?" + "x" * 20000)
+    assert answer.status == 400 and answer.text.startswith(b"The header")
+
+
+def test_a_query_may_come_in_chunks(shop):
+    def post(site, *chunks):
+        with contextlib.closing(site.connect()) as connection:
+            connection.request("POST", "/sql", iter(chunks), ANN)
+            answer = connection.getresponse()
+            return answer.status, json.load(answer)
+
+    for site in shop.plain, shop.tls:
+        assert post(site, b"select 1", b"2 as n") == (200, [{"n": 12}])
+    longest = [b"select 1 as n --", *[b" " * 1024] * 1023, b" " * 1008]
+    assert post(shop.plain, *longest) == (200, [{"n": 1}])
+    assert post(shop.plain, *longest, b" ") == (
+        413, {"error": "the content exceeds 1 MiB"})
+    answer = shop.plain.send_raw(
+        "POST /sql HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked"
+        f"\r\nAuthorization: {ANN['Authorization']}\r\n\r\nzz\r\n")
+    assert answer.startswith(b"HTTP/1.1 400") and b"malformed" in answer
 
 
 def test_a_request_needs_a_login_and_no_web_page(shop):
@@ -406,6 +460,24 @@ def test_a_cut_answer_of_http_1_0_ends_with_a_reset(shop):
     assert post(f"{FLOOD} limit 3000").endswith(b"\n3000," + b"x" * 999 + b"\n")
     with pytest.raises(ConnectionResetError):
         post(LATE_ERROR)
+
+
+def test_the_death_of_the_broker_resets_an_answer_of_http_1_0():
+    keys = {"name": "web", "http": "true", "bind": "127.0.0.1:0",
+            "console": "true"}
+    with running(**{f"listeners.2.{k}": v for k, v in keys.items()}) as secure:
+        port = Pages(secure.broker).port
+        query = f"{FLOOD} limit 100000"
+        with socket.create_connection(("127.0.0.1", port), 60) as raw:
+            raw.sendall(
+                f"POST /sql?format=csv HTTP/1.0\r\nContent-Length: {len(query)}"
+                f"\r\nAuthorization: {basic(BOSS)['Authorization']}\r\n\r\n"
+                f"{query}".encode())
+            with raw.makefile("rb") as answer:
+                assert answer.readline().split()[1] == b"200"
+                secure.broker.kill()
+                with pytest.raises(ConnectionResetError):
+                    answer.read()
 
 
 def test_node_and_pandas_read_a_whole_answer_and_no_cut_one(shop):
