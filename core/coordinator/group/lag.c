@@ -138,19 +138,6 @@ void lag_walk_begin(struct lag_walk *walk, struct str only, struct arena *arena)
     }
 }
 
-static int lag_compare(const void *a, const void *b)
-{
-    return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
-void lag_walk_sort(struct lag_walk *walk)
-{
-    if (walk->count > 1) {
-        qsort(walk->group_ids, walk->count, sizeof(*walk->group_ids),
-              lag_compare);
-    }
-}
-
 void lag_walk_end(struct lag_walk *walk)
 {
     mem_free(walk->places);
@@ -364,40 +351,6 @@ static int64_t lag_lost(const struct lag_partition *p)
                : MIN(lost, MAX(start - queue->next, (int64_t)0) + queue->open);
 }
 
-static void lag_add(struct lag *lag, const struct lag_partition *p)
-{
-    int64_t records = p->replica == NULL ? 0 : lag_of(p);
-
-    lag->topic = p->topic->name;
-    lag->partitions++;
-    lag->records += records;
-    lag->lost += records == 0 ? 0 : MIN(lag_lost(p), records);
-    lag->most_records = MAX(lag->most_records, records);
-}
-
-bool lag_walk_next(struct lag_walk *walk, struct lag *out)
-{
-    int64_t wall_ms = env_wall_ms(lag_env(walk));
-    size_t first;
-
-    if (!lag_walk_on(walk)) {
-        return false;
-    }
-    *out = (struct lag){.group_id = walk->group_ids[walk->at - 1],
-                        .topic = STR_LIT("")};
-    first = walk->place;
-    while (walk->place < walk->places_count &&
-           uuid_eq(walk->places[walk->place].topic_id,
-                   walk->places[first].topic_id)) {
-        struct lag_partition p = lag_take_place(walk, wall_ms);
-
-        if (p.topic != NULL) {
-            lag_add(out, &p);
-        }
-    }
-    return true;
-}
-
 /* stored: NULL if the group never had members. */
 static struct pace_rate lag_consumed(const struct stored_group *stored,
                                      const struct offset *offset,
@@ -462,6 +415,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
         out->offset = p.offset;
         out->next = lag_next(&p);
         out->records = lag_of(&p);
+        out->lost = out->records == 0 ? 0 : MIN(lag_lost(&p), out->records);
         out->consumed = consumed.per_second;
         out->position = p.position;
         out->chosen_offset = p.offset == NULL ? 0 : p.offset->chosen_offset;

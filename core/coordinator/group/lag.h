@@ -28,19 +28,6 @@ struct lag_walk {
     size_t place; /* the next one */
 };
 
-/* A group and a topic. Lag: the records between the committed offsets and the
- * high watermarks, without the markers and aborted records at the end. Without
- * a commit, all stored records count. See lag_view_position() for views.
- * A queue's lag is its open records and those from its next offset on. */
-struct lag {
-    struct str group_id;
-    struct str topic;     /* borrowed for this turn */
-    int32_t partitions;   /* that the group reads; 0: it has left the topic */
-    int64_t records;      /* the lag of these together */
-    int64_t most_records; /* the largest of one partition */
-    int64_t lost;         /* the part of `records` that was deleted */
-};
-
 /* A group and a partition. Both rates are offsets a second, and cover the same
  * time where they can; -1: unknown. */
 struct lag_rates {
@@ -51,9 +38,13 @@ struct lag_rates {
      * and has none of the following numbers. */
     struct replica *replica;
     const struct offset *offset; /* the same; NULL: nothing is committed */
-    int32_t owner;   /* its member's place in the group, from 1; 0: none */
-    int64_t next;    /* the first offset that the group has not read */
-    int64_t records; /* its lag */
+    int32_t owner; /* its member's place in the group, from 1; 0: none */
+    int64_t next;  /* the first offset that the group has not read */
+    /* Its lag: the records from `next` to the high watermark, without the
+     * markers and aborted records at the end. Without a commit, all stored
+     * records count. A queue adds its open records. */
+    int64_t records;
+    int64_t lost; /* the part of `records` that was deleted */
     double produced;
     double consumed;       /* by the committed offset */
     int64_t position;      /* lag_view_position() */
@@ -90,12 +81,7 @@ int64_t lag_records(struct replica *replica, int64_t next);
  */
 void lag_walk_begin(struct lag_walk *walk, struct str only,
                     struct arena *arena);
-/* Any thread, before the first step: groups come sorted by name. */
-void lag_walk_sort(struct lag_walk *walk);
-/* Control loop. Looks at all partitions of the next pair; false: there are no
- * more. */
-MUST_USE bool lag_walk_next(struct lag_walk *walk, struct lag *out);
-/* The same for the next partition. */
+/* Control loop. Looks at the next partition; false: there are no more. */
 MUST_USE bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out);
 /* Frees the walk's own memory; also before its end. */
 void lag_walk_end(struct lag_walk *walk);

@@ -41,6 +41,9 @@ struct problems_options {
 
 enum { PROBLEMS_LISTED_MAX = 1000 }; /* of each kind; all are counted */
 
+/* Series of one metric on a page. Prometheus stores each of them. */
+enum { PROBLEMS_METRICS_ROWS_MAX = 10000 };
+
 /* The worst comes first. problems.c has their names. */
 enum problem_kind {
     PROBLEM_LOST,        /* no copy has these offsets */
@@ -67,6 +70,7 @@ enum problem_kind {
     PROBLEM_ORDER,       /* a barrier of keep_order has expired */
     PROBLEM_GROUPS,      /* limits.groups is nearly reached */
     PROBLEM_HISTORY,     /* lag_history lacks samples, or is too short */
+    PROBLEM_METRICS,     /* /metrics leaves out groups or topics */
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
@@ -147,6 +151,7 @@ void problems_find_many_transactional_ids(struct problems *problems);
 void problems_find_waiting_producers(struct problems *problems);
 void problems_find_lost_order(struct problems *problems);
 void problems_find_many_groups(struct problems *problems);
+void problems_find_omitted_metrics(struct problems *problems);
 void problems_find_unconfirmed_leaders(struct problems *problems);
 void problems_find_short_history(struct problems *problems);
 void problems_find_wrong_clock(struct problems *problems);

@@ -17,8 +17,9 @@ void problems_find_many_groups(struct problems *problems)
         limit;
     struct problem problem = {
         .kind = PROBLEM_GROUPS,
-        .remedy = STR_LIT("offsets do not expire: remove unused groups with "
-                          "`tidemark group delete`, or raise the limit")};
+        .remedy = STR_LIT(
+            "offsets do not expire: remove unused groups with "
+            "`tidemark group delete --unused 30d`, or raise the limit")};
 
     /* Only the coordinator's setting counts. */
     if (controller_term(controller) == 0 || percent < GROUPS_WARN_PERCENT) {

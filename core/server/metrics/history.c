@@ -10,6 +10,7 @@
 #include "server/metrics/history.h"
 
 #include "base/mem.h"
+#include "coordinator/group/group_use_core.h"
 #include "server/metrics/history_measure.h"
 #include "server/metrics/history_store_core.h"
 #include "cluster/rpc/mesh.h"
@@ -166,6 +167,29 @@ static void history_end_round(struct history_round *round)
     round->count = 0;
 }
 
+/* A group is in use if it has members, or if its offsets move. */
+static void history_note_use(const struct history *history,
+                             const struct history_sample *sample)
+{
+    const struct state *state = controller_state(history->controller);
+    int64_t now_ms = env_wall_ms(history->env);
+
+    for (size_t i = 0; i < sample->count; i++) {
+        struct history_item *item = &sample->items[i];
+        struct group_use use;
+
+        if (item->key.kind != HISTORY_GROUP ||
+            item->values.of[HISTORY_CONSUMED] > 0) {
+            continue;
+        }
+        use = group_use_of(state, item->key.group_id);
+        if (!use.has_members) {
+            item->unused_seconds =
+                (float)MAX(now_ms - use.at_ms, (int64_t)1) / 1000;
+        }
+    }
+}
+
 static void history_count_answer(struct history *history)
 {
     struct history_round *round = &history->round;
@@ -176,6 +200,7 @@ static void history_count_answer(struct history *history)
     }
     sample = history_sampler_add(&history->sampler, round->answers,
                                  round->count, &round->arena);
+    history_note_use(history, &sample);
     history_store_add(history->store, round->step, &sample);
     history_end_round(round);
     history_plan_next(history, round->step, sample.is_idle);

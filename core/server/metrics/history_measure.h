@@ -6,8 +6,7 @@
 #ifndef HISTORY_HISTORY_MEASURE_H
 #define HISTORY_HISTORY_MEASURE_H
 
-#include "coordinator/group/lag.h"
-#include "server/metrics/history_report_core.h"
+#include "server/metrics/group_measure.h"
 
 /* Caller's memory, in use until history_measure_end(). */
 struct history_measure {
@@ -24,12 +23,8 @@ struct history_measure {
     const struct image *image; /* a reference; it holds the topics */
     const struct topic **topics;
     size_t topics_left;
-    struct lag_walk walk;
-    bool has_topics;                  /* their lines are written */
-    struct history_report_line group; /* being added up */
-    int32_t reads_left;               /* of batches, for their timestamps */
-    int64_t read_bytes_left;
-    struct measure_read *read; /* at a reader thread; NULL: none */
+    bool has_topics; /* their lines are written */
+    struct group_measure groups;
 };
 
 void history_measure_start(struct history_measure *measure);

@@ -206,7 +206,8 @@ static bool sample_add_lines(struct sample_builder *builder, struct reader *r,
     }
     is_known[HISTORY_TOPIC] &=
         !r->failed && is_whole[HISTORY_TOPIC] && elapsed_ms > 0;
-    is_known[HISTORY_GROUP] &= !r->failed && is_whole[HISTORY_GROUP];
+    is_known[HISTORY_GROUP] &= !r->failed;
+    builder->sample.lacks_groups |= !is_whole[HISTORY_GROUP];
     return !r->failed && is_whole[HISTORY_TOPIC];
 }
 
@@ -247,7 +248,8 @@ static void sample_list_items(struct sample_builder *builder)
             sum->item.values = HISTORY_UNKNOWN;
         }
         if (sample->is_known[sum->item.key.kind] &&
-            !sample_is_zero(&sum->item.values)) {
+            (!sample_is_zero(&sum->item.values) ||
+             (sample->lacks_groups && sum->item.key.kind == HISTORY_GROUP))) {
             sample->items[sample->count++] = sum->item;
         }
     }

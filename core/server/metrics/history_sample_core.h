@@ -49,6 +49,9 @@ struct history_key {
 struct history_item {
     struct history_key key;
     struct history_values values;
+    /* For how long its group has been unused; 0: it is in use. The sampler
+     * leaves this to its caller. */
+    float unused_seconds;
 };
 
 struct history_sample {
@@ -56,6 +59,9 @@ struct history_sample {
     size_t count;
     /* False: nothing of this kind is known, and there are no such items. */
     bool is_known[HISTORY_KINDS];
+    /* A report had no room for all groups. The keys without an item are then
+     * unknown, and there are also items that are all zero. */
+    bool lacks_groups;
     /* All rates are zero, so only traffic or a command can change the lag. */
     bool is_idle;
 };

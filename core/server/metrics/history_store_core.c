@@ -218,14 +218,21 @@ static float store_or_zero(float value)
 static float store_activity(const struct history_item *item)
 {
     const float *of = item->values.of;
+    float activity;
 
     if (item->key.kind == HISTORY_TOPIC) {
         return of[HISTORY_RECORDS_IN] + of[HISTORY_RECORDS_OUT];
     }
-    return store_or_zero(of[HISTORY_PRODUCED]) +
-           store_or_zero(of[HISTORY_CONSUMED]) +
-           MIN(store_or_zero(of[HISTORY_LAG]) / STORE_LAG_A_SCORE,
-               (float)STORE_LAG_SCORE_MAX);
+    activity = store_or_zero(of[HISTORY_PRODUCED]) +
+               store_or_zero(of[HISTORY_CONSUMED]) +
+               MIN(store_or_zero(of[HISTORY_LAG]) / STORE_LAG_A_SCORE,
+                   (float)STORE_LAG_SCORE_MAX);
+    /* An unused group counts less than a group in use with a lag of one record,
+     * and ever less as it ages. */
+    return item->unused_seconds == 0
+               ? activity
+               : MIN(activity, 1 / (2 * STORE_MARGIN + item->unused_seconds) /
+                                   STORE_LAG_A_SCORE);
 }
 
 /* The map has a copy of the names. */
@@ -380,9 +387,10 @@ static void store_add_totals(struct history_store *store,
 {
     for (enum history_kind kind = 0; kind < HISTORY_KINDS; kind++) {
         struct store_part *part = &store->parts[kind];
-        struct history_values sum = sample->is_known[kind]
-                                        ? (struct history_values){{0}}
-                                        : HISTORY_UNKNOWN;
+        bool is_whole = sample->is_known[kind] &&
+                        (kind != HISTORY_GROUP || !sample->lacks_groups);
+        struct history_values sum =
+            is_whole ? (struct history_values){{0}} : HISTORY_UNKNOWN;
 
         part->is_full = false;
         store_put(&part->blank, store->last, sum);
@@ -405,10 +413,11 @@ static void store_add_blanks(const struct history_store *store)
             const struct history_series *blank =
                 &store->parts[series->key.kind].blank;
 
-            store_update(series, store->last,
-                         &(struct history_item){
-                             series->key,
-                             blank->fine[store->last % HISTORY_FINE_POINTS]});
+            store_update(
+                series, store->last,
+                &(struct history_item){
+                    .key = series->key,
+                    .values = blank->fine[store->last % HISTORY_FINE_POINTS]});
         }
     }
 }

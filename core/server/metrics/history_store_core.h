@@ -3,7 +3,8 @@
  * A series has the values of one key: every step of the last hour, and one
  * point for each five minutes of the last day. A key gets a series with its
  * first value that is not zero. When the memory is used up, busy series replace
- * quiet ones, and topics and groups can each claim half of it.
+ * quiet ones, and groups in use replace unused ones. Topics and groups can each
+ * claim half of it.
  *
  * A step is a time since 1970, divided by HISTORY_STEP_MS. */
 #ifndef HISTORY_HISTORY_STORE_CORE_H

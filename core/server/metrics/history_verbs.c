@@ -104,7 +104,7 @@ static void verbs_list_latest(struct admin_call *call,
             key.topic = arena_str(&call->arena, key.topic);
             key.group_id = arena_str(&call->arena, key.group_id);
             listing->items[listing->count++] = (struct history_item){
-                key, *history_series_at(series, &span, 0)};
+                .key = key, .values = *history_series_at(series, &span, 0)};
         }
     }
 }

@@ -51,7 +51,7 @@ static void metrics_end(struct http_body *body)
         mem_free((void *)m->rows[i].labels);
         mem_free(m->rows[i].values);
     }
-    lag_walk_end(&m->lag);
+    metrics_end_groups(m);
     sorted_list_fini(&m->alerts);
     image_unref(m->image);
     arena_reset(&m->arena);
@@ -65,7 +65,6 @@ static void metrics_look(struct work *work)
 
     metrics_gather_process(m);
     m->topics = live_sort_topics(m->image, NULL, true, &m->arena);
-    lag_walk_sort(&m->lag);
 }
 
 static void metrics_surveyed(struct queue_survey *survey)
@@ -104,9 +103,6 @@ void metrics_answer(const struct admin_options *options, struct http_conn *conn,
     m->options = options;
     m->pages = pages;
     m->image = image_ref(controller_image(options->controller));
-    m->lag.controller = options->controller;
-    m->lag.replicas = options->replicas;
-    lag_walk_begin(&m->lag, STR_NULL, &m->arena);
     /* Urgent, because the page must also report a disk that hangs. */
     m->work = (struct work){.run = metrics_look,
                             .done = metrics_looked,

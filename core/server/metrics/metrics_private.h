@@ -8,7 +8,7 @@
 
 #include "server/admin/live.h"
 #include "server/metrics/metrics.h"
-#include "coordinator/group/lag.h"
+#include "server/metrics/group_measure.h"
 #include "server/queue/queue_survey.h"
 #include "server/workers/workers.h"
 
@@ -148,7 +148,8 @@ struct metrics {
     struct arena arena;
     const struct image *image; /* a reference */
     struct live_topics topics; /* the image's, sorted by name */
-    struct lag_walk lag;
+    struct group_measure groups;
+    struct env_timer reads; /* ends those of `groups` */
     struct work work;
     struct metrics_rows rows[METRICS_SETS];
     double broker[BROKER_VALUES];
@@ -203,6 +204,8 @@ bool metrics_gather_mirrors(struct metrics *m);
 bool metrics_gather_pipelines(struct metrics *m);
 bool metrics_gather_queues(struct metrics *m);
 bool metrics_gather_alerts(struct metrics *m);
+/* Frees the memory of metrics_gather_groups(), also before its end. */
+void metrics_end_groups(struct metrics *m);
 /* The plugins of a topic; NULL: the assignors. */
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic);
 

@@ -265,6 +265,12 @@ static const struct metric groups[] = {
      "The part of tidemark_group_lag_records that retention or a trim deleted "
      "before the group read it.",
      NULL},
+    {"tidemark_group_lag_seconds", "gauge",
+     "Age of the oldest record that the group has not committed, in the "
+     "partitions that this broker leads; 0 if there is none, and absent if it "
+     "is "
+     "unknown.",
+     NULL},
 };
 
 static const struct metric plugins[] = {

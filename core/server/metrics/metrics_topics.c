@@ -1,4 +1,4 @@
-/* metrics_topics.c - topics, views and groups.
+/* metrics_topics.c - topics, views and mirrors.
  *
  * Partitions are added up and have no series of their own: a store of metrics
  * would have to keep a hundred thousand of them. `tidemark topic describe` and
@@ -116,31 +116,6 @@ bool metrics_gather_topics(struct metrics *m)
         m->topic++;
         m->partition = 0;
         memset(m->sums, 0, sizeof(m->sums));
-    }
-    return true;
-}
-
-bool metrics_gather_groups(struct metrics *m)
-{
-    for (int i = 0; i < METRICS_PARTITIONS_A_TURN;) {
-        struct lag lag;
-        double *values;
-
-        if (!lag_walk_next(&m->lag, &lag)) {
-            return false;
-        }
-        i += lag.partitions + 1;
-        if (lag.partitions == 0) {
-            continue;
-        }
-        values = metrics_add(m, METRICS_GROUPS,
-                             METRICS_LABELS(m, NULL, {"group", lag.group_id},
-                                            {"topic", lag.topic}));
-        if (values != NULL) {
-            values[0] = (double)lag.records;
-            values[1] = (double)lag.most_records;
-            values[2] = (double)lag.lost;
-        }
     }
     return true;
 }

@@ -6,12 +6,11 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/text.h"
+#include "server/health/problems.h"
 
 #include <math.h>
 
 enum {
-    /* Of a set. Who stores these pages has each series of each page. */
-    METRICS_ROWS_MAX = 10000,
     METRICS_LINES_A_TURN = 2000,
     METRICS_BYTE_ROOM = 5, /* for one byte of a label: \\xff */
 };
@@ -76,7 +75,7 @@ double *metrics_add(struct metrics *m, enum metrics_set set, const char *labels)
     double *values;
 
     /* Alerts have limits of their own, and must not be left out. */
-    if (rows->count == METRICS_ROWS_MAX && set != METRICS_ALERTS) {
+    if (rows->count == PROBLEMS_METRICS_ROWS_MAX && set != METRICS_ALERTS) {
         m->broker[BROKER_LEFT_OUT]++;
         return NULL;
     }

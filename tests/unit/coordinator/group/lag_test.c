@@ -1,5 +1,5 @@
 /* How far groups are behind: a walk over what they have committed. */
-#include "coordinator/group/lag.h"
+#include "coordinator/group/lag_order.h"
 
 #include "unit/coordinator/group/node.h"
 #include "wire/batch.h"
@@ -68,16 +68,21 @@ static void walk_run(struct call *call)
     struct errand *errand = container_of(call, struct errand, call);
     struct lag_walk walk = {.controller = errand->node->controller,
                             .replicas = errand->node->replicas};
-    struct lag lag;
+    struct lag_order order;
+    struct lag_rates lag;
 
     lag_walk_begin(&walk, STR_NULL, &errand->arena);
-    lag_walk_sort(&walk);
-    while (lag_walk_next(&walk, &lag)) {
-        node_say(errand->node, "%.*s reads %.*s: %lld of %d, at most %lld\n",
-                 STR_ARG(lag.group_id), STR_ARG(lag.topic),
-                 (long long)lag.records, (int)lag.partitions,
-                 (long long)lag.most_records);
+    lag_order_begin(&order, &walk, &errand->arena);
+    while (lag_order_step(&order) > 0) {
+        while (lag_walk_next_rates(&walk, &lag)) {
+            if (!str_is_null(lag.topic)) {
+                node_say(errand->node, "%.*s reads %.*s: %lld\n",
+                         STR_ARG(lag.group_id), STR_ARG(lag.topic),
+                         (long long)lag.records);
+            }
+        }
     }
+    lag_order_end(&order);
     lag_walk_end(&walk);
     call_return(call);
 }
@@ -108,9 +113,7 @@ static void behind_script(struct node *node)
         append_records(node, 10);
         break;
     case 3:
-        node_commit(node, "slow", "a", -1, 4);
         node_commit(node, "even", "a", -1, 10);
-        node_commit(node, "ahead", "a", -1, 12);
         break;
     case 4:
         ask = node_commit_new(node, "gone", "a", -1, 1);
@@ -118,9 +121,17 @@ static void behind_script(struct node *node)
         committed_commit(&ask->commit);
         break;
     case 5:
+    case 7:
+    case 9:
         node_pause(node, 20);
         break;
     case 6:
+        node_commit(node, "slow", "a", -1, 4);
+        break;
+    case 8:
+        node_commit(node, "ahead", "a", -1, 12);
+        break;
+    case 10:
         node->len = 0;
         walk(node);
         break;
@@ -131,10 +142,10 @@ static void behind_script(struct node *node)
 
 static void groups_are_behind_by_what_they_have_not_committed(void **state)
 {
-    node_play(behind_script, "ahead reads topic: 0 of 1, at most 0\n"
-                             "even reads topic: 0 of 1, at most 0\n"
-                             "gone reads : 0 of 0, at most 0\n"
-                             "slow reads topic: 6 of 1, at most 6\n");
+    /* The latest commit comes first. */
+    node_play(behind_script, "ahead reads topic: 0\n"
+                             "slow reads topic: 6\n"
+                             "even reads topic: 0\n");
 }
 
 int main(void)

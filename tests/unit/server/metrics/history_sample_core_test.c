@@ -166,7 +166,18 @@ static void an_unknown_rate_leaves_the_lag_known(void **state)
     assert_false(sample.is_idle);
 }
 
-static void a_cut_report_makes_its_kind_unknown(void **state)
+static void the_groups_before_a_cut_stay_known(void **state)
+{
+    struct history_report_line cut = {.key.kind = HISTORY_GROUP,
+                                      .is_cut = true};
+    struct history_sample sample =
+        SAMPLE(ANSWER(1, 7, 1, group("g", 3, VALUES(0)), cut));
+
+    assert_true(sample.is_known[HISTORY_GROUP] && sample.lacks_groups);
+    assert_string_equal(only(sample), "0 0 0 0");
+}
+
+static void a_cut_report_makes_traffic_unknown(void **state)
 {
     struct history_report_line cut = {.key.kind = HISTORY_TOPIC,
                                       .is_cut = true};
@@ -209,7 +220,8 @@ int main(void)
         TEST(lag_adds_up_and_the_oldest_record_counts),
         TEST(lag_is_unknown_unless_each_partition_has_one_leader),
         TEST(an_unknown_rate_leaves_the_lag_known),
-        TEST(a_cut_report_makes_its_kind_unknown),
+        TEST(the_groups_before_a_cut_stay_known),
+        TEST(a_cut_report_makes_traffic_unknown),
         TEST(a_report_that_ends_within_a_line_is_unknown),
     };
 

@@ -30,14 +30,15 @@ static int end(void **state)
 
 static struct history_item topic(const char *name, int records)
 {
-    return (struct history_item){{HISTORY_TOPIC, str_of(name), STR_NULL},
-                                 {{(float)records}}};
+    return (struct history_item){.key = {HISTORY_TOPIC, str_of(name), STR_NULL},
+                                 .values = {{(float)records}}};
 }
 
 static struct history_item group(const char *id, int lag, int behind_ms)
 {
-    return (struct history_item){{HISTORY_GROUP, STR_LIT("t"), str_of(id)},
-                                 {{(float)lag, (float)behind_ms}}};
+    return (struct history_item){
+        .key = {HISTORY_GROUP, STR_LIT("t"), str_of(id)},
+        .values = {{(float)lag, (float)behind_ms}}};
 }
 
 static void add_all(int64_t step, struct history_item *items, size_t count)
@@ -288,6 +289,41 @@ static void long_names_count_as_memory(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static void a_group_in_use_replaces_unused_ones(void **state)
+{
+    struct history_item items[22];
+
+    for (int i = 0; i < 20; i++) {
+        items[i] = group(arena_printf(&arena, "old%d", i).ptr, 1000000, 9);
+        items[i].unused_seconds = 86400;
+    }
+    add_all(0, items, 20);
+    items[20] = group("live", 1, 5);
+    items[21] = group("just_stopped", 10, 5);
+    items[21].unused_seconds = 60;
+    for (int step = 1; step < 100; step++) {
+        add_all(step, items, 22);
+        assert_non_null(find(items[20]));
+        assert_non_null(find(items[21]));
+    }
+}
+
+static void groups_that_a_sample_lacks_are_unknown(void **state)
+{
+    struct history_item both[] = {group("first", 4, 0), group("last", 7, 0)};
+
+    add_all(0, both, 2);
+    history_store_add(store, START + 1,
+                      &(struct history_sample){.items = both,
+                                               .count = 1,
+                                               .is_known = {true, true},
+                                               .lacks_groups = true});
+    assert_string_equal(points(find(both[0])), "4 4");
+    assert_string_equal(points(find(both[1])), "7 nan");
+    assert_string_equal(points(history_store_total(store, HISTORY_GROUP)),
+                        "11 nan");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +340,8 @@ int main(void)
         TEST(only_a_much_busier_key_replaces_a_series),
         TEST(a_series_that_fell_silent_makes_room),
         TEST(groups_get_half_of_the_memory_beside_busier_topics),
+        TEST(a_group_in_use_replaces_unused_ones),
+        TEST(groups_that_a_sample_lacks_are_unknown),
         TEST(long_names_count_as_memory),
     };
 

@@ -11,6 +11,7 @@ import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, LEADERLESS, TREND_COLUMN, stateBad
 const FILTERS = [
   { name: "", label: "All", where: sql`1` },
   { name: "behind", label: "Behind", where: sql`lag > 0`, none: "No group is behind", text: "Only partitions with a leader are counted." },
+  { name: "live", label: "With members", where: sql`members > 0`, none: "No group has members" },
   { name: "empty", label: "Without members", where: sql`state = 'Empty'`, none: "Every group has members" },
 ];
 
