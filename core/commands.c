@@ -99,6 +99,9 @@ static const struct args_option cli_group_delete_options[] = {
     {"topic", "TOPIC",
      "only the offsets in this topic, while the consumers\n"
      "may read other topics; may be repeated"},
+    {"unused", "DURATION",
+     "in place of GROUP: all groups that have had no member\n"
+     "and no commit for so long, such as 30d"},
     CLI_CHANGE,
     CLI_JSON,
     CLI_DATA,
@@ -334,14 +337,18 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_undo_options),
      .run = group_verb_undo},
     {.name = "group delete",
-     .operands = "GROUP...",
-     .operands_min = 1,
+     .operands = "[GROUP...]",
      .operands_max = ARGS_ANY,
      .about = "Deletes consumer groups and their offsets. Their consumers must "
-              "be stopped.\n`tidemark group undo` brings the offsets back.",
+              "be stopped.\n`tidemark group undo` brings the offsets back.\n"
+              "--unused shows the groups and asks first. It keeps those of "
+              "pipelines and\n"
+              "mirrors, and queues with unfinished jobs:\n"
+              "  tidemark group delete --unused 30d --dry-run",
      .example = "tidemark group delete billing",
      OPTIONS(cli_group_delete_options),
-     .run = group_verb_delete},
+     .run = group_verb_delete,
+     .deletes_by_age = true},
     {.name = "queue list",
      .about = "Lists the queues with their workers and backlog. It has a row "
               "for each share\ngroup and topic. BACKLOG counts the unfinished "

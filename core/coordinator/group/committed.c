@@ -481,7 +481,7 @@ static enum err committed_check_absent(const struct committed_commit *commit)
         trace_gated(&coordinator->refusals, env_now_ms(coordinator->env),
                     COORDINATOR_LINES_A_SECOND,
                     "limits.groups (%u) is reached: group \"%.*s\" "
-                    "cannot commit",
+                    "cannot commit; " COORDINATOR_GROUPS_REMEDY,
                     coordinator->options.groups, STR_ARG(commit->ask.group_id));
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }

@@ -338,10 +338,11 @@ static void coordinator_beat_run(struct coordinator_ask *ask)
                                             "the member is not in the group"));
     } else if ((hosted = coordinator_make(coordinator, ask->group_id)) ==
                NULL) {
-        coordinator_ask_answer(ask, why_set(&beat->why,
-                                            ERR_COORDINATOR_NOT_AVAILABLE,
-                                            "limits.groups (%u) is reached",
-                                            coordinator->options.groups));
+        coordinator_ask_answer(
+            ask,
+            why_set(&beat->why, ERR_COORDINATOR_NOT_AVAILABLE,
+                    "limits.groups (%u) is reached; " COORDINATOR_GROUPS_REMEDY,
+                    coordinator->options.groups));
     } else {
         coordinator_first_beat(beat, hosted);
     }

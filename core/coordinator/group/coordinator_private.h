@@ -16,6 +16,9 @@
 #include "coordinator/group/rebalances.h"
 #include "metadata/model/author_core.h"
 
+#define COORDINATOR_GROUPS_REMEDY                                              \
+    "`tidemark group delete --unused 30d` makes room"
+
 enum {
     /* What a group may hold in members' texts, and all groups together. */
     HOSTED_BYTES_MAX = 16 << 20,

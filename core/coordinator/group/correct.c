@@ -71,6 +71,12 @@ enum err correct_check_group(const struct coordinator *coordinator,
                    count == 1 ? "it" : "them", text);
 }
 
+bool correct_is_busy(const struct coordinator *coordinator, struct str group_id)
+{
+    return !removal_is_empty(coordinator, group_id) ||
+           committed_awaits(&coordinator->committed, group_id);
+}
+
 enum err correct_check_unread(const struct coordinator *coordinator,
                               struct str group_id, const struct topic *topic,
                               struct why *why)
@@ -140,7 +146,8 @@ static enum err correct_check(struct correct *correct)
     return more > 0 &&
                    !pending_has_room(state, more, coordinator->options.groups)
                ? why_set(&correct->why, ERR_COORDINATOR_NOT_AVAILABLE,
-                         "there would be more than %u groups (limits.groups)",
+                         "there would be more than %u groups "
+                         "(limits.groups); " COORDINATOR_GROUPS_REMEDY,
                          coordinator->options.groups)
                : ERR_NONE;
 }
@@ -227,9 +234,13 @@ static void correct_run(struct coordinator_ask *ask)
     struct correct *correct = container_of(ask, struct correct, ask);
     struct coordinator *coordinator = ask->coordinator;
     struct command_correct_groups *command = &correct->command;
-    enum err err = correct_check(correct);
+    enum err err;
 
-    if (err != ERR_NONE) {
+    if (correct->choose != NULL) {
+        correct->choose(correct);
+    }
+    err = correct_check(correct);
+    if (err != ERR_NONE || command->groups_count == 0) {
         coordinator_ask_answer(ask, err);
         return;
     }

@@ -14,7 +14,10 @@ struct correct {
     /* What is to change; epochs and the time are filled in here. */
     struct command_correct_groups command;
     bool keeps_groups; /* a deletion removes only the named offsets */
-    struct why why;    /* out, with an error */
+    /* NULL, or fills command.groups in the turn that proposes the command, so
+     * that no group can change in between. It may choose none. */
+    void (*choose)(struct correct *correct);
+    struct why why; /* out, with an error */
 
     struct controller_change change; /* private */
 };
@@ -32,7 +35,11 @@ void correct_groups(struct correct *correct);
  *         ERR_COORDINATOR_NOT_AVAILABLE. */
 MUST_USE enum err correct_check_group(const struct coordinator *coordinator,
                                       struct str group_id, struct why *why);
-/* The same for a deletion or an undo in one topic. topic: NULL is accepted. */
+/* Control loop. Whether the group has members, or a commit on its way. */
+bool correct_is_busy(const struct coordinator *coordinator,
+                     struct str group_id);
+/* correct_check_group() for a deletion or an undo in one topic. topic: NULL is
+ * accepted. */
 MUST_USE enum err correct_check_unread(const struct coordinator *coordinator,
                                        struct str group_id,
                                        const struct topic *topic,

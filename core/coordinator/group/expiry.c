@@ -282,7 +282,8 @@ void expiry_make_room(struct expiry *expiry)
     if (group == NULL) {
         expiry->evicted_ms = now_ms; /* a search in vain takes its time */
         trace_gated(&coordinator->refusals, now_ms, COORDINATOR_LINES_A_SECOND,
-                    "limits.groups (%u) is reached: no new group",
+                    "limits.groups (%u) is reached: no new "
+                    "group; " COORDINATOR_GROUPS_REMEDY,
                     coordinator->options.groups);
         return;
     }

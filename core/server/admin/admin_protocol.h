@@ -16,7 +16,8 @@ enum {
     /* That one group.reset, .undo or .delete may change: the control loop does
      * nothing else meanwhile. */
     ASK_GROUP_OFFSETS_MAX = 20000,
-    ASK_PARTITIONS_MAX = 1000, /* in one request that lists partitions */
+    ASK_UNUSED_GROUPS_MAX = 1000, /* in one group.delete_unused */
+    ASK_PARTITIONS_MAX = 1000,    /* in one request that lists partitions */
 };
 
 #endif

@@ -11,7 +11,6 @@
 #include "server/admin/groups.h"
 
 #include "base/members.h"
-#include "coordinator/group/correct.h"
 #include <stdlib.h>
 
 /* A request that is being read. */
@@ -212,6 +211,24 @@ static bool change_authorize(struct admin_call *call,
     return true;
 }
 
+struct command_correct_groups_topic
+group_name_offsets(const struct offsets_topic *offsets, struct arena *arena)
+{
+    struct command_correct_groups_topic topic = {
+        .topic_id = offsets->topic_id,
+        .partitions = arena_array(arena, (size_t)offsets->count,
+                                  sizeof(*topic.partitions)),
+        .partitions_count = offsets->count};
+
+    for (int32_t i = 0; i < offsets->count; i++) {
+        topic.partitions[i] = (struct command_correct_groups_partition){
+            .index = offsets->items[i].partition,
+            .committed = offsets->items[i].offset,
+            .offset = -1};
+    }
+    return topic;
+}
+
 /* A deletion must name all offsets, but the caller has not seen those of the
  * topics that it may not describe. */
 static void change_add_hidden(struct admin_call *call,
@@ -232,22 +249,10 @@ static void change_add_hidden(struct admin_call *call,
     out->topics = topics;
     for (int32_t i = 0; i < group->count; i++) {
         const struct offsets_topic *had = &group->topics[i];
-        struct command_correct_groups_topic *topic;
 
-        if (group_may_list(call,
-                           topics_find_id(&state->topics, had->topic_id))) {
-            continue;
-        }
-        topic = &topics[out->topics_count++];
-        topic->topic_id = had->topic_id;
-        topic->partitions_count = had->count;
-        topic->partitions = arena_array(&call->arena, (size_t)had->count,
-                                        sizeof(*topic->partitions));
-        for (int32_t j = 0; j < had->count; j++) {
-            topic->partitions[j] = (struct command_correct_groups_partition){
-                .index = had->items[j].partition,
-                .committed = had->items[j].offset,
-                .offset = -1};
+        if (!group_may_list(call,
+                            topics_find_id(&state->topics, had->topic_id))) {
+            topics[out->topics_count++] = group_name_offsets(had, &call->arena);
         }
     }
     qsort(topics, (size_t)out->topics_count, sizeof(*topics),
@@ -267,12 +272,28 @@ static void change_corrected(struct coordinator_ask *ask)
     }
 }
 
+void group_start_correction(struct admin_call *call, struct correct *correct,
+                            enum correction_kind kind,
+                            void (*done)(struct coordinator_ask *ask))
+{
+    correct->ask =
+        (struct coordinator_ask){.coordinator = call->options->coordinator,
+                                 .arena = &call->arena,
+                                 .done = done};
+    correct->command.kind = str_of(correction_kind_name(kind));
+    correct->command.source = STR_LIT("cli");
+    correct->command.by = (struct command_correct_groups_author){
+        .principal = admin_author(call).principal,
+        .client_id = STR_LIT("tidemark"),
+        .address = call->peer};
+    correct_groups(correct);
+}
+
 static void change_correct(struct admin_call *call, enum correction_kind kind,
                            bool keeps_groups)
 {
     const struct admin_options *options = call->options;
     struct correct *correct = ARENA_NEW(&call->arena, struct correct);
-    struct author by = admin_author(call);
     struct change change = {.topics =
                                 &controller_state(options->controller)->topics};
     struct members members = admin_members(call, &correct->why);
@@ -294,18 +315,9 @@ static void change_correct(struct admin_call *call, enum correction_kind kind,
          deletes && !keeps_groups && i < change.command.groups_count; i++) {
         change_add_hidden(call, &change.command.groups[i]);
     }
-    correct->ask = (struct coordinator_ask){.coordinator = options->coordinator,
-                                            .arena = &call->arena,
-                                            .done = change_corrected};
     correct->keeps_groups = keeps_groups;
     correct->command = change.command;
-    correct->command.kind = str_of(correction_kind_name(kind));
-    correct->command.source = STR_LIT("cli");
-    correct->command.by =
-        (struct command_correct_groups_author){.principal = by.principal,
-                                               .client_id = STR_LIT("tidemark"),
-                                               .address = call->peer};
-    correct_groups(correct);
+    group_start_correction(call, correct, kind, change_corrected);
 }
 
 static void change_reset(struct admin_call *call)
@@ -351,5 +363,15 @@ const struct admin_verb admin_group_verbs[] = {
      "Deletes only these offsets, as OffsetDelete does; members may read other "
      "topics.",
      change_delete_offsets, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+    {"group.unused",
+     "Lists the groups that have had no member and no commit for "
+     "\"unused_ms\", "
+     "each with \"kept\" if it must stay. The first row has that time as "
+     "\"before\".",
+     admin_group_unused, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+    {"group.delete_unused",
+     "Deletes those of \"groups\", [{\"group\":\"g\"}], that were last used "
+     "\"before\" a time and need not stay; the others get a row.",
+     admin_group_delete_unused, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
     {0},
 };

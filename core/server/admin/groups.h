@@ -2,6 +2,7 @@
 #ifndef ADMIN_GROUPS_H
 #define ADMIN_GROUPS_H
 
+#include "coordinator/group/correct.h"
 #include "server/admin/admin.h"
 
 /* What group.offsets tells of a partition; -1: none, or not known. */
@@ -43,6 +44,16 @@ void group_listed_unpin(struct group_listed *item);
 
 /* group.offsets */
 void admin_group_offsets(struct admin_call *call);
+/* group.unused and group.delete_unused */
+void admin_group_unused(struct admin_call *call);
+void admin_group_delete_unused(struct admin_call *call);
+/* The offsets of a topic, as a deletion names them; in the arena. */
+struct command_correct_groups_topic
+group_name_offsets(const struct offsets_topic *offsets, struct arena *arena);
+/* Gives a correction its kind and its author, and starts it. */
+void group_start_correction(struct admin_call *call, struct correct *correct,
+                            enum correction_kind kind,
+                            void (*done)(struct coordinator_ask *ask));
 /* Whether the caller may see a group's offsets in this topic. */
 bool group_may_list(const struct admin_call *call, const struct topic *topic);
 

@@ -1,6 +1,7 @@
 /* group_undo_verb.c - group undo, delete. */
 #include "tools/cli/cli_private.h"
 #include "tools/group/group_change.h"
+#include "tools/group/group_unused.h"
 #include "tools/cli/print.h"
 #include <inttypes.h>
 
@@ -130,6 +131,15 @@ int group_verb_undo(const struct args *args)
 
 int group_verb_delete(const struct args *args)
 {
+    struct cli cli = {.args = args};
+
+    if (args_has(args, "unused")) {
+        return group_unused_delete(args);
+    }
+    if (args->operand_count == 0) {
+        cli_misuse(&cli, "GROUP is missing: name one, or give --unused 30d");
+        return cli_end(&cli);
+    }
     return group_undo_run(args,
                           args_has(args, "topic") ? GROUP_CHANGE_DELETE_OFFSETS
                                                   : GROUP_CHANGE_DELETE,

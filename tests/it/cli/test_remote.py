@@ -21,7 +21,7 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
-            "group.delete_offsets",
+            "group.delete_offsets", "group.unused", "group.delete_unused",
             "registry.request", "sql.require", "transaction.list",
             "transaction.abort", "live.queues", "live.left_offsets",
             "registry.decoder"}
@@ -30,7 +30,7 @@ SUPERUSER = {"mirror.topics", "mirror.stop",
              "backup.read", "backup.key", "backup.hold", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
-         "transactional_id": "hidden", "serial": 1,
+         "transactional_id": "hidden", "serial": 1, "unused_ms": 1,
          "topics": ["hidden"], "delete": True,
          "method": "PUT", "target": "/mode", "body": '{"mode":"READONLY"}',
          "query": "select * from records where topic = 'hidden'",
@@ -128,6 +128,8 @@ def assert_all_denied(secure):
                 assert "access denied" in json.dumps(lines), lines
             elif name == "live.left_offsets":  # it only filters its rows
                 assert lines == [{"done": True}]
+            elif name == "group.unused":  # the same, behind the time
+                assert lines[1:] == [{"done": True}]
             else:
                 assert is_denied(lines), (name, lines)
                 assert "User:nobody" in lines[0]["error"]

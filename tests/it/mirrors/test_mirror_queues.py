@@ -62,6 +62,13 @@ def test_a_reset_follows_until_the_queue_works_here(tmp_path, start_broker):
     assert waiting_jobs(standby, 5) == [15, 16, 17, 18, 19]
 
 
+def test_a_copied_group_is_not_unused(tmp_path, start_broker):
+    _, standby = worked_pair(tmp_path, start_broker, range(20))
+    delete = ("group", "delete", "--unused", "1ms", "--yes")
+    until(lambda: "a mirror keeps its offsets" in str(standby.run(*delete)))
+    assert check(standby, "jobs")[1]["mail"]["is_copied"]
+
+
 def test_a_trim_of_finished_jobs_is_no_loss_here(tmp_path, start_broker):
     main, standby = worked_pair(tmp_path, start_broker, range(10))
     check(standby, "jobs")

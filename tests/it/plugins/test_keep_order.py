@@ -222,6 +222,9 @@ def test_doctor_names_a_long_drain_and_false_ends_it(own):
             subprocess.run([PROGRAM, "doctor", "--data", own.data], text=True,
                            capture_output=True, check=False).stdout.split()),
               pause=0.5)
+        assert calls.commit(raw, "without-members", "t", 1) == 0
+        kept = own.run("group", "delete", "--unused", "1ms", "--yes")
+        assert "keep_order may be waiting" in str(kept)
         own.apply(fixed("t", 1).replace("= true", "= false"))
         assert "keep_order was turned off" in change.end(code=1)
         assert seen(raw, "t", 1) == [0]
