@@ -24,6 +24,7 @@ struct unused {
     size_t count;
     size_t written;
     struct correct correct;
+    struct db_wait wait;
 };
 
 static const struct state *unused_state(const struct unused *u)
@@ -213,12 +214,25 @@ static bool unused_kept_row(struct admin_call *call)
     return true;
 }
 
+/* The groups are deleted even if meta.db is behind. */
+static void unused_written(struct db_wait *wait, enum err err,
+                           const struct why *why)
+{
+    (void)err;
+    (void)why;
+    admin_rows(container_of(wait, struct unused, wait)->call, unused_kept_row,
+               admin_done);
+}
+
+/* The answer waits for meta.db. Otherwise the next parts would fill its
+ * backlog, and the controller would refuse the commits of live groups. */
 static void unused_deleted(struct coordinator_ask *ask)
 {
     struct unused *u = container_of(ask, struct unused, correct.ask);
 
     if (ask->err == ERR_NONE) {
-        admin_rows(u->call, unused_kept_row, admin_done);
+        u->wait.done = unused_written;
+        controller_wait_db(u->call->options->controller, &u->wait);
     } else {
         admin_fail(u->call, "%s", u->correct.why.text);
     }

@@ -14,8 +14,9 @@ def add_unused(folder, count, topics, partitions=1, prefix="unused-"):
         answer = ask(f"{folder}/admin.sock", {
             "verb": "group.reset", "groups": [
                 {"group": f"{prefix}{number:05}", "topics": offsets}
-                for number in range(first, min(first + step, count))]})
-        assert answer[-1] == {"done": True}, answer
+                for number in range(first, min(first + step, count))]},
+            {"verb": "sync"})
+        assert answer == [{"done": True}] * 2, answer
 
 
 def add_member(connection, group, *topics):
