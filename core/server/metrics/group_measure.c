@@ -23,7 +23,7 @@ struct measure_read {
     struct history_values values;  /* of the partition */
     int64_t offset;
     int64_t at_ms;  /* -1: unknown */
-    uint32_t bytes; /* of the batch, whose CRC the log may have checked */
+    uint32_t bytes; /* that the log has read, to check the batch's CRC */
 };
 
 /* ---- the age of unread records ---- */
@@ -52,14 +52,16 @@ static void measure_read_run(struct log_job *job)
     uint8_t bytes[BATCH_HEADER_BYTES];
     struct batch_header batch;
     struct log_range range;
+    uint32_t batch_bytes;
 
     if (log_read(job->log, read->offset, 1, true, &range) || range.bytes == 0) {
         return;
     }
-    read->bytes = range.bytes;
+    batch_bytes = range.bytes;
+    read->bytes = range.was_read ? batch_bytes : 0;
     range.bytes = sizeof(bytes); /* the parser reads only the header */
     if (!log_range_read(&range, bytes, NULL) &&
-        !batch_header_parse(bytes, read->bytes, &batch)) {
+        !batch_header_parse(bytes, batch_bytes, &batch)) {
         read->at_ms = measure_estimate_ms(&batch, read->offset);
     }
     log_range_unpin(&range);

@@ -238,6 +238,7 @@ struct log_range {
     uint64_t position;
     uint32_t bytes;
     int64_t end_offset; /* behind the last whole batch; for counting */
+    bool was_read;      /* this call has read all bytes, to verify them */
     void *pin; /* keeps the file open: log_range_unpin() once, any loop */
 };
 

@@ -513,7 +513,7 @@ static bool log_locate_near(struct log *log, const struct log_sight *sight,
 /* Verifies the bytes that are to be given out, and shortens them to end before
  * the first damage. Errors: ERR_DAMAGED (the first batch is bad), ERR_DISK. */
 static enum err log_check_range(struct log *log, const struct log_place *place,
-                                uint64_t *bytes)
+                                uint64_t *bytes, bool *was_read)
 {
     struct segment *segment = place->segment;
     uint64_t from = place->spot.position;
@@ -530,6 +530,7 @@ static enum err log_check_range(struct log *log, const struct log_place *place,
          log_is_trusted(place, from, end))) {
         return ERR_NONE;
     }
+    *was_read = true;
     cached_expect(*bytes);
     log_scan_init(log, &scan, place->handle, from, place->limit);
     scan.skims = *bytes < LOG_SKIM_BYTES;
@@ -583,6 +584,7 @@ static enum err log_range(struct log *log, struct log_place *place,
     struct segment_damage bad = {0};
     struct log_damage known = {.from = INT64_MAX};
     int64_t end_offset = 0;
+    bool was_read = false;
     enum err err;
 
     if (bytes == 0) {
@@ -593,7 +595,8 @@ static enum err log_range(struct log *log, struct log_place *place,
     }
     err = place->handle == NULL ? log_place_open(log, place, NULL) : ERR_NONE;
     if (!err) {
-        err = bytes == 0 ? ERR_DAMAGED : log_check_range(log, place, &bytes);
+        err = bytes == 0 ? ERR_DAMAGED
+                         : log_check_range(log, place, &bytes, &was_read);
     }
     err = err ? err : log_range_end(place, bytes, &end_offset);
     err = cached_has_missed() ? ERR_DISK : err;
@@ -605,6 +608,7 @@ static enum err log_range(struct log *log, struct log_place *place,
                               .position = position,
                               .bytes = (uint32_t)bytes,
                               .end_offset = MIN(end_offset, known.from),
+                              .was_read = was_read,
                               .pin = place->handle};
     place->handle = NULL;
     return ERR_NONE;

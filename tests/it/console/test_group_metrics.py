@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from calls import append, ask, commit, create
+from calls import append, ask, commit, create, delete
 from commands import Groups, command, problems
 from http_clients import LISTENER, Pages, value
 from records import batch
@@ -117,6 +117,21 @@ def test_groups_with_members_can_exceed_the_page_too(start_broker):
     assert "have members" in text and "--unused" not in remedy
 
 
+@pytest.mark.slow
+def test_omitted_topics_are_a_problem_too(start_broker):
+    broker = start_broker(**LISTENER)
+    with Connection(broker.bootstrap, timeout=200) as raw:
+        for first in range(0, 10001, 137):
+            raw.call("CreateTopics", 5, timeoutMs=200000, Topics=[
+                {"Name": f"t{number}", "NumPartitions": 1,
+                 "ReplicationFactor": 1}
+                for number in range(first, first + 137)])
+        assert value(Pages(broker).metrics(), "metrics_left_out") == 1
+        assert "topic delete" in omissions(broker)[0][1]
+        delete(raw, "t0")
+        assert omissions(broker) == []
+
+
 def test_a_broker_without_metrics_leaves_none_out(start_broker):
     broker = start_broker(**QUICK)
     with Connection(broker.bootstrap) as raw:
@@ -145,3 +160,13 @@ def test_a_live_group_keeps_its_chart_beside_unused_ones(start_broker):
                 if row["values"]}
 
     until(lambda: latest().get("lag") == 2 and latest()["behind_ms"], 90)
+
+
+def test_large_batches_do_not_use_up_the_reads(start_broker):
+    """They exceed 128 MiB, but only their headers are read."""
+    broker = start_broker(**LISTENER)
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t")
+        append(raw, "t", batch([b"x" * 1000000]))
+    add_unused(broker.dir(), 200, "t")
+    until(lambda: len(seconds(Pages(broker).metrics())) == 200, 60)
