@@ -191,8 +191,8 @@ void csv_input_end(struct csv_input *csv)
     if (!str_is_null(csv->table.guarded_cell) && !csv->is_surveying) {
         fprintf(stderr,
                 "note: removed the apostrophe that guards cells such as "
-                "\"%.*s\" against formulas; write two to keep one\n",
-                CSV_SHOWN(csv->table.guarded_cell));
+                "\"%.60s\" against formulas; write two to keep one\n",
+                csv->table.guarded_cell.ptr);
     }
     csv_record_fini(&csv->record);
     csv_table_fini(&csv->table);

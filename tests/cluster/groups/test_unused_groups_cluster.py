@@ -52,9 +52,10 @@ def test_sums_are_right_beside_unused_groups(new_cluster):
     assert sum(lag["with-member"] for lag in lags) == 5
     assert sum(lag["with-assign"] for lag in lags) == 12
     # Only the leader of its one partition knows the age.
-    assert [
-        node for node in cluster if "with-member" in by_group(node, "lag_seconds")
-    ] == [cluster.leader("t", 0)]
+    knowing = [
+        n for n in cluster if "with-member" in by_group(n, "lag_seconds")
+    ]
+    assert knowing == [cluster.leader("t", 0)]
     [problem] = status(follower, 0)["problem"]
     assert "--unused" in problem["remedy"]
 

@@ -23,8 +23,8 @@ def add_member(connection, group, *topics):
     """It gets partition 0 of each topic, and outlasts any test."""
     joined = enter(connection, group, SessionTimeoutMs=600000, **reads(*topics))
     assignment = struct.pack(">hi", 0, len(topics)) + b"".join(
-        struct.pack(">h", len(topic)) + topic.encode() + struct.pack(">ii", 1, 0)
-        for topic in topics) + struct.pack(">i", -1)
+        struct.pack(">h", len(topic)) + topic.encode() +
+        struct.pack(">ii", 1, 0) for topic in topics) + struct.pack(">i", -1)
     answer = sync(connection, group, joined, [(joined["MemberId"], assignment)])
     assert answer["ErrorCode"] == 0, answer
     return joined
