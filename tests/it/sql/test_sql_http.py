@@ -462,6 +462,21 @@ def test_a_cut_answer_of_http_1_0_ends_with_a_reset(shop):
         post(LATE_ERROR)
 
 
+def test_a_slow_client_of_http_1_0_gets_the_end_of_a_whole_answer(shop):
+    query = f"{FLOOD} limit 1200"
+    with socket.socket() as raw:
+        raw.settimeout(60)
+        raw.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        raw.connect(("127.0.0.1", shop.plain.port))
+        raw.sendall(
+            f"POST /sql?format=csv HTTP/1.0\r\nContent-Length: {len(query)}\r\n"
+            f"Authorization: {ANN['Authorization']}\r\n\r\n{query}".encode())
+        with raw.makefile("rb") as answer:
+            answer.read(1170000)
+            time.sleep(3)  # the broker closes, with the rest still unsent
+            assert answer.read().endswith(b"\n1200," + b"x" * 999 + b"\n")
+
+
 def test_the_death_of_the_broker_resets_an_answer_of_http_1_0():
     keys = {"name": "web", "http": "true", "bind": "127.0.0.1:0",
             "console": "true"}
