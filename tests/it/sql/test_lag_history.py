@@ -371,8 +371,13 @@ def test_a_user_sees_only_the_groups_and_topics_of_its_rights():
                 f"select live_lag_chart(600000, {names}) ->> '$.lag[#-1]' "
                 "as lag"
             ) == [{"lag": lag}]
+        # With all groups, the chart comes from the totals of each topic.
+        secure.add_user("ops", "--read", "orders", "--group", "*")
+        assert secure.remote("ops").rows(
+            "select live_lag_chart(600000, null, null) ->> '$.lag[#-1]' as lag"
+        ) == [{"lag": 14}]
         with secure.connect("ann") as own:
-            for name in ("periods", "all", "changes"):
+            for name in ("periods", "all", "changes", "last", "fetch"):
                 assert verb(own, f"lag_history.{name}", period=1)[0]["denied"]
         Groups(secure.data).run(
             "reset", "billing", "--to", "end", "--topic", "orders", "--yes"

@@ -11,6 +11,7 @@ import pytest
 import share
 from calls import append, commit, create, trim
 from commands import Cli, doctor
+from compaction import fill, keep_latest, put
 from group_calls import leave, settle
 from http_clients import LISTENER, Pages, value
 from lag_samples import (
@@ -203,6 +204,26 @@ def test_an_unchanged_offset_keeps_its_time(start_broker):
         ("a", 1),
         ("b", None),
     ]
+
+
+def test_a_compaction_corrects_a_kept_time(start_broker):
+    broker = start_broker(**QUICK, **{"storage.retention_check": "200ms"})
+    folder = broker.dir()
+    with Connection(broker.bootstrap) as raw:
+        keep_latest(raw, "t")
+        put(raw, "t", b"kept", timestamp=DAY_AGO)
+        put(raw, "t", b"replaced", timestamp=DAY_AGO)
+        assert commit(raw, "g", "t", 1) == 0
+        sampled_with_times(folder)
+        fill(raw, "t", b"replaced")
+    until(lambda: query(folder, "select behind_ms < 3600000 from lag")[0][0][0])
+    until(
+        lambda: query(
+            folder,
+            "select behind_ms < 3600000 from lag_history "
+            f"where at = {sampled(folder)}",
+        )[0][0][0]
+    )
 
 
 def test_many_offsets_in_one_batch_get_exact_times(start_broker):
