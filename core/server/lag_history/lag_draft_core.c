@@ -70,7 +70,7 @@ void lag_draft_add_group(struct lag_draft *draft, struct str id,
         *ARRAY_PUSH_LEAN(&draft->arena, draft->groups, draft->groups_count) =
             (struct lag_draft_group){
                 .id = arena_str(&draft->arena, id),
-                .rows = memcpy(arena_raw(&draft->arena, bytes), rows, bytes),
+                .rows = memcpy(arena_alloc(&draft->arena, bytes), rows, bytes),
                 .count = count};
     }
 }
