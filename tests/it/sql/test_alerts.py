@@ -8,9 +8,10 @@ import pytest
 from alerting import ENDLESS, LATE, Alerting, alert, declare, stored
 from calls import verb
 from http_clients import Pages
-from launcher import serving, switches
+from launcher import jobs, serving, switches
 from prometheus import Prometheus
 from secure import BOSS, running
+from sql_command import rows
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -18,6 +19,7 @@ pytestmark = pytest.mark.ours
 # It fails, or never ends, as soon as the group `bad` has an offset.
 IF_BAD = "select group_id from lag where lag > 0 and iif(%s, %s, 1)"
 HAS_BAD = "exists (select 1 from offsets where group_id = 'bad')"
+CLOCK = alert("select now() as value", after="1d")
 ODD = "a\"b\\c\nd<b>'\x1b[2J\u202e"
 ODD_SQL = """select 'a"b\\c' || char(10) || 'd<b>''' || char(27) || '[2J'
     || char(8238) as odd, x'41ff00' as bytes, 7 as whole, null as unset"""
@@ -26,6 +28,14 @@ ODD_SQL = """select 'a"b\\c' || char(10) || 'd<b>''' || char(27) || '[2J'
 @pytest.fixture
 def site(start_broker, tmp_path):
     return Alerting(start_broker, tmp_path, **{"history.keep": "0"})
+
+
+def await_runs(site):
+    """Waits for two runs of the alert `clock`."""
+    clock = "select value from alerts where name = 'clock'"
+    for _ in range(2):
+        before = rows(site.data, clock)
+        until(lambda old=before: rows(site.data, clock) != old)
 
 
 def test_a_row_is_pending_then_fires_and_resolves(site):
@@ -75,6 +85,18 @@ def test_rows_outlast_a_stop_a_kill_and_a_restore(site, tmp_path):
         assert stored(site.data) == before
 
 
+def test_a_restart_loses_the_rates_but_not_their_rows(site):
+    site.fill(10_000)
+    site.commit("slow", 3)
+    busy = "select topic from lag where produced_per_second > 0"
+    site.apply(busy=alert(busy), clock=CLOCK)
+    before = site.wait("firing", "pending")[0]
+    site.broker.restart()
+    assert rows(site.data, busy) == []
+    await_runs(site)
+    assert stored(site.data)[0] == before
+
+
 def test_a_failing_query_is_reported_and_resolves_nothing(site):
     site.fill(10)
     site.commit("slow", 3)
@@ -99,6 +121,8 @@ def test_an_endless_query_fails_and_the_later_alerts_go_on(site):
     found = site.wait("failed", "firing", "firing", "firing")
     assert found[0]["error"] == "the query took longer than 10s"
     assert found[1] == before[0]
+    # It has moved to a child of its own.
+    until(lambda: len(jobs(site.broker.pid())) == 2, 120, pause=0.001)
     site.broker.stop()
     site.broker.assert_clean()
 
