@@ -23,7 +23,7 @@ MIXED = [
     ("select group_id, sum(lag) as value from lag group by 1", True),
     ("select group_id, topic from lag where lost > 0", False),
     ("select group_id, topic from lag where growth_per_second > 1000", False),
-    ("select group_id from lag where committed_at < ago('1h')", False),
+    ("select group_id from lag_status where status = 'new'", False),
     (
         "select group_id, topic from lag "
         "where group_id like 'g1%' and behind_ms > 3600000",
@@ -33,7 +33,11 @@ MIXED = [
     ("select name from pipelines where state = 'failing'", False),
     ("select group_id, topic from queues", False),
 ]
-SETS = {"ten kinds": MIXED, "ten times `behind_ms`": MIXED[:1] * 10}
+SETS = {
+    "ten kinds": MIXED,
+    "ten times `behind_ms`": MIXED[:1] * 10,
+    "ten times `lag_status`": MIXED[5:6] * 10,
+}
 
 
 def fill(broker: growth.Broker, groups: int) -> None:

@@ -76,6 +76,18 @@ void records_time_forget(struct records_times *times)
     times->unpacked_bytes = 0;
 }
 
+/* A list of files may lack the newer ones, so it is read again. */
+void records_time_keep(struct records_times *times)
+{
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; map_next(&times->partitions, &at, &key, &value);) {
+        records_folder_fini(&((struct times_partition *)value)->folder);
+    }
+    times->unpacked_bytes = 0;
+}
+
 static void times_close(void *times)
 {
     times_forget(times);

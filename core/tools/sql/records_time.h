@@ -26,5 +26,7 @@ MUST_USE enum err records_time_find(struct records_times *times,
                                     struct why *why);
 /* Ends a query. */
 void records_time_forget(struct records_times *times);
+/* The same, but keeps the timestamps for a query that follows at once. */
+void records_time_keep(struct records_times *times);
 
 #endif

@@ -570,7 +570,11 @@ static void sql_end(struct sql *sql)
     }
     records_count_forget(sql->counts);
     partition_live_forget(sql->partitions);
-    records_time_forget(sql->record_times);
+    if (sql->options.for_alert) {
+        records_time_keep(sql->record_times);
+    } else {
+        records_time_forget(sql->record_times);
+    }
     group_live_forget(sql->groups);
     history_live_forget(sql->history);
     lag_reader_forget(sql->lag_history);
