@@ -100,8 +100,8 @@ static const struct args_option cli_group_delete_options[] = {
      "only the offsets in this topic, while the consumers\n"
      "may read other topics; may be repeated"},
     {"unused", "DURATION",
-     "in place of GROUP: all groups that have had no member\n"
-     "and no commit for so long, such as 30d"},
+     "in place of GROUP: the groups that have had no\n"
+     "member and no commit for so long, such as 30d"},
     CLI_CHANGE,
     CLI_JSON,
     CLI_DATA,
