@@ -61,13 +61,15 @@ $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
 
 # Tests outside the gate.
-.PHONY: chaos damage-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test arm64-test
+.PHONY: chaos damage-test on-call-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test arm64-test
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N PROGRAM=FILE
 	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
 	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos/chaos.py
 damage-test: $(BIN) $(SHIMS) ## damages each kind of file in each way; SEED=N: at other places
 	@OUT=$(OUT) ALL_ROWS=1 HOURS=1 tests/cluster/run --dist load test_damaged_files.py
+on-call-test: $(BIN) $(SHIMS) ## real readers in trouble, alerts and Prometheus; MINUTES=20
+	@OUT=$(OUT) FAST=1 tests/cluster/run -n0 -s cli/on_call.py
 upgrade-test: $(BIN) $(SHIMS) $(RELEASED) ## a rolling upgrade from each released version, under load
 	@OUT=$(OUT) tests/lib/total \
 	    $(foreach r,$(abspath $(RELEASED)),'RELEASED=$(r) tests/cluster/run -n0 upgrade.py')

@@ -4,25 +4,10 @@ import calls
 from alerting import LATE, alert, declare, stored
 from cluster import until
 from metadata import commit_until_the_log_is_cut
-from node import free_port
 from prometheus import Prometheus
+from reports import listen_for_prometheus
 
 AGED = "select group_id, topic, partition from lag where behind_ms > 0"
-
-
-def start_with_metrics(cluster):
-    """Returns the targets for Prometheus."""
-    targets = []
-    for node in cluster:
-        host = node.bootstrap.rpartition(":")[0]
-        targets.append(f"{host}:{free_port(host)}")
-        node.settings |= {
-            "listeners.2.name": "ADMIN",
-            "listeners.2.bind": targets[-1],
-            "listeners.2.http": "true",
-        }
-    cluster.start()
-    return targets
 
 
 def commit(cluster, offset):
@@ -65,7 +50,8 @@ def test_prometheus_sees_no_change_through_failovers(new_cluster, tmp_path):
             late=alert(LATE),
         )
     )
-    targets = start_with_metrics(cluster)
+    targets = listen_for_prometheus(cluster)
+    cluster.start()
     fall_behind(cluster, 3)
     with Prometheus(tmp_path, targets, step_s=5) as prometheus:
         firing = prometheus.wait(4)

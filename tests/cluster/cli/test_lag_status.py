@@ -263,7 +263,7 @@ def test_queues_and_pipelines(world):
     node = world.cluster[1]
     config = (
         'topics = { out = {} } pipelines = { p = { from = "t", to = "out" } }\n'
-        'groups = { later = { queue = { start = "earliest", router = '
+        'groups = { later = { queue = { start = "earliest", window = 100, router = '
         '{ "not-before", delay = "1d" } } },\n'
         'hangs = { queue = { start = "earliest" } } }'
     )
@@ -287,7 +287,7 @@ def test_queues_and_pipelines(world):
             config.replace('"out" }', '"out", paused = true }')
         )
         node.cli("apply", "--yes")
-        world.send(timestamp=int(time.time() * 1000))
+        world.send(200, timestamp=int(time.time() * 1000))
         assert not later.fetch()
         world.wait(200)
         world.expect(

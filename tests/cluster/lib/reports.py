@@ -6,6 +6,7 @@ import json
 import re
 
 from cluster import until
+from node import free_port
 
 QUICK = {"coordinator.initial_rebalance_delay": "0",
          "cluster.replica_lag": "30s"}
@@ -60,3 +61,16 @@ def terms(cluster):
     """A follower that has missed heartbeats logs the same term again."""
     return {term for node in cluster for term in re.findall(
         r"is the controller, in term (\d+)", node.log.read_text())}
+
+
+def listen_for_prometheus(cluster):
+    """Gives each broker an HTTP listener from its next start on, and returns
+    their addresses."""
+    targets = []
+    for node in cluster:
+        host = node.bootstrap.rpartition(":")[0]
+        targets.append(f"{host}:{free_port(host)}")
+        node.settings |= {"listeners.2.name": "ADMIN",
+                          "listeners.2.bind": targets[-1],
+                          "listeners.2.http": "true"}
+    return targets
