@@ -101,15 +101,16 @@ static bool status_has_just_rebalanced(const struct status_reader *reader)
                 STATUS_REBALANCES_EXCUSED);
 }
 
-/* Old records wait, and the reader has committed before. */
-static enum status status_of_backlog(const struct status_reader *reader)
+/* Records may have waited for long, and the reader has committed before. */
+static enum status status_of_backlog(const struct status_reader *reader,
+                                     enum status_unread unread)
 {
     const struct offset *offset = reader->offset;
     int64_t unchanged_ms = offset->progress.unchanged_since_ms;
 
     if (status_is_recent(reader, unchanged_ms > 0 ? unchanged_ms
                                                   : offset->committed_at_ms)) {
-        return STATUS_LATE;
+        return unread == STATUS_UNREAD_OLD ? STATUS_LATE : STATUS_OK;
     }
     if (status_has_just_rebalanced(reader)) {
         return STATUS_OK;
@@ -135,7 +136,8 @@ enum status status_of(const struct status_reader *reader,
     if (reader->offset == NULL) {
         return status_has_just_rebalanced(reader) ? STATUS_NEW : STATUS_STOPPED;
     }
-    return unread == STATUS_UNREAD_OLD ? status_of_backlog(reader) : STATUS_OK;
+    return unread == STATUS_UNREAD_YOUNG ? STATUS_OK
+                                         : status_of_backlog(reader, unread);
 }
 
 void status_add_to_trend(struct status_trend *trend, enum status status,

@@ -36,7 +36,10 @@ struct status_reader {
 enum status_unread {
     STATUS_UNREAD_NONE,
     STATUS_UNREAD_YOUNG,
-    STATUS_UNREAD_OLD, /* one has waited for status_patience_ms() */
+    /* Their age is unknown, but they are fewer than the partition gets in
+     * status_patience_ms(). */
+    STATUS_UNREAD_FEW,
+    STATUS_UNREAD_OLD, /* one has waited so long */
 };
 
 /* Whether the reader is known to be gone: its pipeline is paused, or its group

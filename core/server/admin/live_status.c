@@ -22,18 +22,26 @@ static struct str status_key(struct arena *arena, struct str group_id,
                         STR_ARG(group_id));
 }
 
-/* The lowest offset that the queue could deliver; INT64_MAX: its open jobs are
- * not due, and may hold the later ones back. */
-static int64_t status_queue_position(struct live_status *live,
-                                     const struct lag_rates *p)
+/* NULL: the group has no loaded queue here. */
+static const struct queue_stats *
+status_find_queue(const struct live_status *live, const struct lag_rates *p)
 {
     struct arena scratch = {0};
     const struct queue_stats *stats =
         map_find(&live->queues,
                  status_key(&scratch, p->group_id, p->topic, p->partition));
-    const struct stored_queue *stored = p->offset->queue;
 
     arena_reset(&scratch);
+    return stats;
+}
+
+/* The lowest offset that the queue could deliver; INT64_MAX: its open jobs are
+ * not due, and may hold the later ones back. stats: NULL is accepted. */
+static int64_t status_queue_position(const struct queue_stats *stats,
+                                     const struct lag_rates *p)
+{
+    const struct stored_queue *stored = p->offset->queue;
+
     if (stats == NULL) {
         return stored->open > 0 ? p->offset->offset : stored->next;
     }
@@ -85,19 +93,34 @@ static enum status_unread status_find_unread(struct live_status *live,
                                              const struct lag_rates *p)
 {
     bool is_queue = p->offset != NULL && p->offset->queue != NULL;
-    int64_t position = MAX(is_queue ? status_queue_position(live, p)
+    const struct queue_stats *queue =
+        is_queue ? status_find_queue(live, p) : NULL;
+    int64_t position = MAX(is_queue ? status_queue_position(queue, p)
                                     : status_consumer_position(live, reader, p),
                            replica_start_offset(p->replica));
-    int64_t old_ms = reader->now_ms - status_patience_ms(reader);
+    int64_t end =
+        replica_records_end(p->replica, replica_last_stable_offset(p->replica));
+    int64_t patience_ms = status_patience_ms(reader);
+    double usual = p->produced * (double)patience_ms / 1000;
+    int64_t old_end;
 
-    if (position >= replica_records_end(
-                        p->replica, replica_last_stable_offset(p->replica))) {
+    if (position >= end) {
         return STATUS_UNREAD_NONE;
     }
-    return position < replica_records_end_at(p->replica, old_ms) &&
-                   !status_is_held(reader, p, position)
-               ? STATUS_UNREAD_OLD
-               : STATUS_UNREAD_YOUNG;
+    old_end = replica_records_end_at(p->replica, reader->now_ms - patience_ms);
+    if (position >= old_end || status_is_held(reader, p, position)) {
+        return STATUS_UNREAD_YOUNG;
+    }
+    /* A delayed job waits only from its due time. A new leader does not know
+     * when the earlier records came. */
+    if (queue != NULL && queue->states[QUEUE_DELAYED] > 0) {
+        return (double)queue->states[QUEUE_READY] < usual ? STATUS_UNREAD_FEW
+                                                          : STATUS_UNREAD_OLD;
+    }
+    return old_end <= replica_led_from(p->replica) &&
+                   (double)(end - position) < usual
+               ? STATUS_UNREAD_FEW
+               : STATUS_UNREAD_OLD;
 }
 
 static bool status_row(struct admin_call *call)

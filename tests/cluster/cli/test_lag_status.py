@@ -340,3 +340,22 @@ def test_the_barrier_of_keep_order_stalls_only_the_awaited(world, tmp_path):
         assert world.rows("select 1 from lag where group_id = 'good' and lag")
         assert world.rows(stalled) == [("hangs",)]
         assert ("good",) not in world.rows(troubled)
+
+
+def test_a_new_leader_takes_no_small_lag_for_a_backlog(world):
+    """The group reads slowly, but is only a few seconds behind."""
+    node = world.cluster[1]
+    world.send(1000)
+    node.stop()
+    world.restart(node)
+    for turn in range(1, 1000):
+        world.send(1000)
+        world.commit("g", turn)
+        time.sleep(0.1)
+        if world.rows("select 1 from lag where growth_per_second > 0"):
+            break
+    world.expect(g="ok")
+    for offset in range(turn + 1, turn + 11):
+        world.wait(20)
+        world.commit("g", offset)
+    world.expect(g="falling behind")
