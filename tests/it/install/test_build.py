@@ -232,6 +232,15 @@ def test_apt_shows_progress_in_a_few_lines(mock_apt):
     assert mock_apt.run("scripts/deps", "package") == ""
 
 
+def test_only_a_prometheus_that_apt_has_added_is_disabled(mock_apt):
+    mock_apt.mock("bin/systemctl", 'echo "$@" >> services')
+    mock_apt.run("scripts/deps", "test-more", code=1)  # the mock adds nothing
+    mock_apt.mock("bin/prometheus", "true")
+    mock_apt.run("scripts/deps", "test-more", code=1)
+    assert (mock_apt.root / "services").read_text() == (
+        "disable --now prometheus\n")
+
+
 def test_apt_shows_everything_after_an_error_or_on_request(mock_apt):
     said = mock_apt.run("scripts/deps", "package", BROKEN="1", code=1)
     assert "Unpacking 99\nE: the disk is full" in said

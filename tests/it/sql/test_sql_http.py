@@ -16,6 +16,7 @@ import pytest
 
 import calls
 import clients
+import txn
 from http_clients import Pages, Site, basic
 from keys import Key, issue, oauth_settings
 from launcher import Process, jobs
@@ -420,6 +421,17 @@ def test_a_history_that_is_younger_than_the_period_passes(shop, table):
     before = f"{query} and at < ago('5h')"
     assert "warnings=gap in" in refusal(shop, 422, before, basic(BOSS))
     assert kinds_of(shop, before, warnings="gap") == ["gap"]
+
+
+def test_the_note_about_lag_passes(shop):
+    with shop.connect(BOSS) as boss, txn.Producer(
+            shop.bootstrap, "id", connect=lambda _: shop.connect(BOSS)) as p:
+        calls.create(boss, "marked")
+        p.init().send("marked", *[b"x"] * 50).abort().await_markers()
+        calls.append(boss, "marked", batch([b"x"]))
+        assert calls.commit(boss, "marked", "marked", 0) == 0
+        assert kinds_of(shop, "select sum(lag) from lag") == ["markers"]
+        calls.delete(boss, "marked")
 
 
 def test_a_request_accepts_one_kind_and_fails_on_the_others(shop):
