@@ -133,7 +133,7 @@ int64_t replica_records_end_at(struct replica *replica, int64_t at_ms)
     mark = replica_find_arrival(replica, at_ms);
     if (mark->end == found.end) {
         mark->end = end;
-        mark->is_trimmed = true;
+        mark->is_trimmed = end == found.end; /* a search may stop early */
     }
     must(pthread_mutex_unlock(&replica->arrivals_lock) == 0);
     return end;

@@ -332,6 +332,12 @@ enum err lag_db_write_copy(struct lag_db *db, struct str copy, int64_t now_ms,
         rc = rc ? rc : lag_db_check_room(db, &parts, &has_room);
         if (rc == SQLITE_OK && has_room) {
             rc = lag_db_trim(db, db->chain.id, now_ms, &has_excess);
+            /* The older samples may be those of the current chain, which stays.
+             */
+            rc = rc ? rc
+                    : LAG_RUN(db, &has_room,
+                              "select 1 from chained where chain = ?",
+                              w.period.chain);
         }
         rc = rc ? rc : lag_exec(db, has_room ? "commit" : "rollback");
         err = rc == SQLITE_OK ? ERR_NONE : lag_db_fail(db, rc, why);

@@ -3,7 +3,10 @@
 
 #include "base/mem.h"
 #include "storage/log/log_job.h"
+#include "storage/log/log_txn.h"
+#include "storage/producer/aborted_set_core.h"
 #include "wire/batch.h"
+#include "wire/marker.h"
 
 enum {
     /* Work is counted in visits to a partition. */
@@ -14,6 +17,7 @@ enum {
     /* Of one walk. Beyond them, the age of unread records is unknown. */
     MEASURE_READS_MAX = 10000,
     MEASURE_READ_BYTES_MAX = 128 << 20,
+    MEASURE_HIDDEN_MAX = 64, /* batches before one record */
 };
 
 /* Finds the time of a group's first unread record. It may outlive the walk. */
@@ -46,25 +50,63 @@ static int64_t measure_estimate_ms(const struct batch_header *batch,
                      (double)(batch->max_timestamp - batch->base_timestamp));
 }
 
+/* False: the batch at the offset cannot be read. */
+static bool measure_read_header(struct measure_read *read, int64_t offset,
+                                struct batch_header *out)
+{
+    uint8_t bytes[BATCH_HEADER_BYTES];
+    struct log_range range;
+    uint32_t batch_bytes;
+    bool is_read;
+
+    if (log_read(read->job.log, offset, 1, true, &range) || range.bytes == 0) {
+        return false;
+    }
+    batch_bytes = range.bytes;
+    read->bytes += range.was_read ? batch_bytes : 0;
+    range.bytes = sizeof(bytes); /* the parser reads only the header */
+    is_read = !log_range_read(&range, bytes, NULL) &&
+              !batch_header_parse(bytes, batch_bytes, out);
+    log_range_unpin(&range);
+    return is_read;
+}
+
+/* Whether no consumer gets a record of the batch, or that is unknown. */
+static bool measure_is_hidden(struct log *log, const struct batch_header *batch)
+{
+    struct aborted_list aborted = {0};
+    bool is_hidden;
+
+    if (!batch_is_transactional_data(batch)) {
+        return batch->record_count <= 0 ||
+               (batch->attributes & BATCH_CONTROL) != 0;
+    }
+    is_hidden = log_find_aborted(log, batch->base_offset,
+                                 batch->base_offset + 1, &aborted) != ERR_NONE;
+    aborted_set_sort(&aborted);
+    is_hidden |= aborted_set_find(&aborted, batch->producer_id,
+                                  batch->base_offset) != NULL;
+    aborted_list_fini(&aborted);
+    return is_hidden;
+}
+
+/* A reader that has read a whole transaction stands at its marker. */
 static void measure_read_run(struct log_job *job)
 {
     struct measure_read *read = container_of(job, struct measure_read, job);
-    uint8_t bytes[BATCH_HEADER_BYTES];
     struct batch_header batch;
-    struct log_range range;
-    uint32_t batch_bytes;
+    int64_t offset = read->offset; /* a try that meets cold bytes is repeated */
 
-    if (log_read(job->log, read->offset, 1, true, &range) || range.bytes == 0) {
-        return;
+    read->at_ms = -1;
+    for (int i = 0;
+         i < MEASURE_HIDDEN_MAX && measure_read_header(read, offset, &batch);
+         i++) {
+        if (!measure_is_hidden(job->log, &batch)) {
+            read->at_ms = measure_estimate_ms(&batch, offset);
+            return;
+        }
+        offset = batch_last_offset(&batch) + 1;
     }
-    batch_bytes = range.bytes;
-    read->bytes = range.was_read ? batch_bytes : 0;
-    range.bytes = sizeof(bytes); /* the parser reads only the header */
-    if (!log_range_read(&range, bytes, NULL) &&
-        !batch_header_parse(bytes, batch_bytes, &batch)) {
-        read->at_ms = measure_estimate_ms(&batch, read->offset);
-    }
-    log_range_unpin(&range);
 }
 
 /* Adds the partition of m->read to m->pair. Returns the work. */

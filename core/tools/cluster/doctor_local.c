@@ -302,10 +302,18 @@ static enum err groups_ask(struct local *local, struct sql *sql,
     err = err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
     sink.row = idle_row;
     err = err ? err : sql_run(sql, str_of(idle_query), &sink, mistake);
-    sink.row = status_row;
-    err = err ? err : sql_run(sql, str_of(status_query), &sink, mistake);
     sink.row = lost_row;
-    return err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
+    err = err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
+    sink.row = status_row;
+    /* An older broker lacks the status. */
+    if (!err && sql_run(sql, str_of(status_query), &sink, mistake)) {
+        doctor_tell(local->doctor, "groups", DOCTOR_SKIPPED,
+                    arena_printf(&local->doctor->arena,
+                                 "the status of groups was not checked: %s",
+                                 mistake->why.text),
+                    STR_NULL);
+    }
+    return err;
 }
 
 bool doctor_check_groups(struct doctor *doctor, char *folder,

@@ -334,7 +334,11 @@ static enum err group_ask_rows(struct group_live *live, enum group_verb verb,
     memtext_free(&request);
     group->has_rows[verb] = true;
     live->singly_ms[verb] += client_now_ms() - begun_ms;
-    return err;
+    return err == ERR_UNKNOWN_VERB
+               ? why_set(why, err,
+                         "the broker runs an older version, which lacks "
+                         "this column: upgrade it")
+               : err;
 }
 
 /* values: a group, a topic and a partition. NULL: the broker has no row, or the

@@ -392,6 +392,13 @@ enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
                                   source, why);
         }
     }
+    /* The permit refuses this column, but does not see it in USING. */
+    if (err == ERR_NONE && for_alert && live_is_opened(opened, "pipelines") &&
+        sqlite3_exec(sqlite3_db_handle(query),
+                     "update temp.pipelines set error = null", NULL, NULL,
+                     NULL) != SQLITE_OK) {
+        err = why_set(why, ERR_DISK, "could not fill table \"pipelines\"");
+    }
     if (err == ERR_NONE && audit != NULL &&
         live_is_opened(opened, audit->name)) {
         err = live_fill_audit(query, *audit, source, &arena, why);

@@ -33,12 +33,6 @@ struct permit_column {
     const char *column;
 };
 
-/* The error of a plugin may quote a record. */
-static const struct permit_column permit_quotes[] = {
-    {"plugin_errors", "message"},
-    {"pipelines", "error"},
-};
-
 static const struct permit_column permit_rates[] = {
     {"lag", "*_per_second"},
     {"lag", "catch_up_ms"},
@@ -98,14 +92,12 @@ static int permit_read_for_alert(struct permit *permit, const char *table,
 {
     permit->has_used_rates |= permit_has_column(
         permit_rates, ARRAY_COUNT(permit_rates), table, column);
-    if (!permit_has_column(permit_quotes, ARRAY_COUNT(permit_quotes), table,
-                           column)) {
+    if (strcmp(table, "pipelines") != 0 || strcmp(column, "error") != 0) {
         return SQLITE_OK;
     }
     snprintf(permit->denied, sizeof(permit->denied),
-             "select %s.%s for an alert, because that may quote a record; name "
-             "other columns",
-             table, column);
+             "select pipelines.error for an alert, because that may quote a "
+             "record; name other columns");
     return SQLITE_DENY;
 }
 
@@ -167,6 +159,11 @@ bool permit_statement(struct permit *permit, struct sqlite3_stmt *statement)
 
 enum err permit_table_for_alert(const char *table, struct why *why)
 {
+    if (strcmp(table, "plugin_errors") == 0) {
+        return why_set(why, ERR_DENIED,
+                       "an alert cannot read the table plugin_errors, because "
+                       "it may quote a record: plugin_stats has the counts");
+    }
     return strcmp(table, "user_passwords") != 0 &&
                    strcmp(table, "security") != 0
                ? ERR_NONE

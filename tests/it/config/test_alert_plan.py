@@ -3,6 +3,7 @@
 import pytest
 
 from alerting import ENDLESS, LATE, Alerting, alert, declare
+from mirrors import Site
 from applying import objects
 from commands import command
 
@@ -95,7 +96,9 @@ def test_a_plan_refuses_bad_queries_and_applies_nothing(site):
         ),
         "select sealed from user_passwords": "it has sealed keys",
         "select mode from main.security": "it has sealed keys",
-        "select message from plugin_errors": "may quote a record",
+        "select key from plugin_errors": "may quote a record",
+        "select message from (select null as message where 0) "
+        "full join plugin_errors using (message)": "may quote a record",
         "select name from pipelines where error > ''": "may quote a record",
     }
     alerts = {f"a{i:02}": alert(sql) for i, sql in enumerate(refused)}
@@ -188,3 +191,27 @@ def test_alerts_wait_for_their_feature_level(start_broker, tmp_path):
     assert site.wait() == []
     site.broker.restart()
     site.wait("firing")
+
+
+def test_no_join_shows_the_error_of_a_pipeline(tmp_path, start_broker):
+    site = Site(tmp_path, start_broker)
+    config = (
+        "topics = { a = {}, b = {} } pipelines = { p = "
+        '{ from = "a", to = "b", processor = "fails" } }\n'
+    )
+    site.apply(
+        config,
+        fails="return { api = 1, on_record = function(r) error(r.value) end }",
+    )
+    site.send("a", "card-4111")
+    assert "card-4111" in site.status(state="failing")["error"]
+    said = site.apply(
+        config
+        + declare(
+            a=alert(
+                "select error from (select null as error where 0) "
+                "full join pipelines using (error)"
+            )
+        )
+    )
+    assert "1 row would fire" in said and "card-4111" not in said

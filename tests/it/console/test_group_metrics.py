@@ -10,6 +10,7 @@ from commands import Groups, command, problems
 from http_clients import LISTENER, Pages, value
 from records import batch
 from sql_command import tuples
+from txn import Producer
 from unused_groups import add_member, add_unused
 from waiting import until
 from wire import Connection
@@ -29,6 +30,19 @@ def seconds(metrics):
     """By group."""
     return {dict(key[1:])["group"]: number for key, number in metrics.items()
             if key[0] == "tidemark_group_lag_seconds"}
+
+
+def test_markers_and_aborted_records_have_no_age(start_broker):
+    broker = start_broker(**LISTENER)
+    hour_ago_ms = int(time.time() - 3600) * 1000
+    with (Connection(broker.bootstrap) as raw,
+          Producer(broker.bootstrap, "id") as producer):
+        create(raw, "t")
+        producer.init().send("t", b"x").commit()
+        producer.send("t", b"aborted").abort().await_markers()
+        append(raw, "t", batch([b"x"], timestamp=hour_ago_ms))
+        assert commit(raw, "g", "t", 1) == 0
+    assert seconds(Pages(broker).metrics())["g"] >= 3600
 
 
 def test_the_lag_in_seconds_is_that_of_sql(start_broker):

@@ -257,6 +257,21 @@ static struct str make_copy(struct world *w, int64_t at_ms, int32_t partitions)
     return writer_output(&copy);
 }
 
+/* Else the broker would fetch the same chain for ever. */
+static void a_copy_that_the_trim_deletes_is_refused(void **state)
+{
+    struct world *w = *state;
+    int64_t now_ms = BEGIN + 1000 * MINUTE;
+    int64_t at_ms = now_ms;
+
+    assert_int_equal(add(w, BEGIN, (int64_t[GROUPS]){1}, 1), ERR_NONE);
+    do {
+        at_ms -= MINUTE;
+        assert_true(at_ms > BEGIN);
+    } while (lag_db_write_copy(&w->db, make_copy(w, at_ms, 400), now_ms,
+                               NULL) == ERR_NONE);
+}
+
 static void copies_push_out_only_older_samples(void **state)
 {
     struct world *w = *state;
@@ -321,6 +336,7 @@ int main(void)
         TEST(rebalances_cannot_push_out_the_samples, setup),
         TEST(only_the_compact_format_goes_on_after_a_gap, setup),
         TEST(copies_push_out_only_older_samples, setup),
+        TEST(a_copy_that_the_trim_deletes_is_refused, setup),
         TEST(copies_push_out_only_older_samples, setup_compact),
         TEST(a_damaged_copy_is_refused, setup),
     };
