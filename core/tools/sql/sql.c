@@ -13,6 +13,7 @@
 #include "io/loop/cluster_time.h"
 #include "tools/cli/print.h"
 #include "tools/client/client.h"
+#include "metadata/state/state_core.h"
 #include "tools/sql/configs_live.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
@@ -63,7 +64,7 @@ struct sql {
     struct decimal_watch watch;
     struct records_fields fields;
     struct json_fields json;
-    int64_t now_ms;     /* when the query began */
+    int64_t now_ms; /* when the query began */
     int64_t deadline_ms;
     struct why warning; /* the first one of the query; empty: none */
 };
@@ -277,6 +278,24 @@ static enum err sql_open_copy(struct sql *sql, struct why *why)
     return err;
 }
 
+/* Just after a start, meta.db may still lack a migration that the broker has
+ * applied. Its tables would be taken for missing. A failure shows in the query.
+ */
+static void sql_await_migrations(struct sql *sql)
+{
+    sqlite3_stmt *version = NULL;
+    bool is_newest = sqlite3_prepare_v2(sql->stored, "pragma user_version", -1,
+                                        &version, NULL) == SQLITE_OK &&
+                     sqlite3_step(version) == SQLITE_ROW &&
+                     sqlite3_column_int(version, 0) >= STATE_SCHEMA_VERSION;
+    struct why why;
+
+    sqlite3_finalize(version);
+    if (!is_newest) {
+        (void)!sql_sync(sql, &why);
+    }
+}
+
 static enum err sql_open_tables(struct sql *sql, struct why *why)
 {
     char *path = mem_printf("%s/meta.db", sql->source->data_folder);
@@ -294,6 +313,7 @@ static enum err sql_open_tables(struct sql *sql, struct why *why)
         return err ? err : sql_error(sql, "could not open the tables", why);
     }
     sqlite3_busy_timeout(sql->stored, SQL_BUSY_MS);
+    sql_await_migrations(sql);
     if (sql->options.viewer != NULL) {
         err = sql_open_copy(sql, why);
     }
