@@ -78,6 +78,9 @@ static void fields_refuse_key(struct settings_work *work,
         settings_fields_refuse(work, &given,
                                "belongs to the processor: write processor = { "
                                "\"NAME\", on_error = ... }");
+    } else if (fields == settings_of_alert && str_eq(key, STR_LIT("query"))) {
+        settings_fields_refuse(work, &given,
+                               "unknown key \"query\"; write sql");
     } else if (nearest != NULL) {
         settings_fields_refuse(work, &given,
                                "unknown key \"%.*s\"; did you mean \"%s\"?%s",

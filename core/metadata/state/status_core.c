@@ -67,11 +67,16 @@ static bool status_is_attended(const struct status_reader *reader)
             groups_is_share(&reader->state->groups, reader->group_id));
 }
 
+/* A pipeline commits at once, so its pauses are failures. */
 int64_t status_patience_ms(const struct status_reader *reader)
 {
-    return reader->offset == NULL
-               ? PROGRESS_PATIENCE_MS_FIRST
-               : progress_patience_ms(&reader->offset->progress);
+    int64_t patience_ms = reader->offset == NULL
+                              ? PROGRESS_PATIENCE_MS_FIRST
+                              : progress_patience_ms(&reader->offset->progress);
+
+    return status_find_pipeline(reader) == NULL
+               ? patience_ms
+               : MIN(patience_ms, (int64_t)PROGRESS_PATIENCE_MS_FIRST);
 }
 
 static bool status_is_recent(const struct status_reader *reader, int64_t at_ms)

@@ -36,6 +36,11 @@ static const char local_address[] =
 #define LOCAL_IS_SHARE                                                         \
     "group_id in (select group_id from groups where protocol_type = 'share') "
 
+/* The topic that has the log. Below level 8, `topics` lacks view_of. */
+#define LOCAL_SOURCE                                                           \
+    "(select (select ifnull(view_of, name) from topics where name = topic)"    \
+    "  from (select null as view_of))"
+
 /* A consumer that finds no record may never commit: then its membership tells
  * what it reads, once it has had the time to fetch. A pipeline leaves out
  * records only if it is declared to start at the end. Groups may have read a
@@ -72,12 +77,11 @@ static const char groups_query[] =
     ", iif(count(*) < (select partitions from topics where name = topic),"
     "      group_concat(partition, ', '), null)"
     "from unread where records > 0 "
-    "and topic || '/' || partition not in (select topic || '/' || partition"
-    "  from partitions where leader_epoch > 0"
+    "and " LOCAL_SOURCE " || '/' || partition not in ("
+    "  select topic || '/' || partition from partitions where leader_epoch > 0"
     "  and (select count(*) from brokers) > 1) "
     "and group_id not glob '" PIPELINE_ID_PREFIX "*' "
-    "and (select (select ifnull(view_of, name) from topics where name = topic)"
-    "  from (select null as view_of))" /* `topics` lacks it below level 8 */
+    "and " LOCAL_SOURCE
     "  not in (select topic from topic_configs where name = 'tidemark.mirror') "
     "group by group_id, topic order by group_id, topic";
 
@@ -102,16 +106,19 @@ static const char idle_query[] =
  * committed for a day is taken for unused. idle_query has the stopped queues. A
  * pipeline stops only if it is paused. */
 static const char status_query[] =
+    "with recent as (select group_id, max(committed_at) as last_at"
+    "  from offsets group by group_id having last_at > ago('1d')) "
     "select group_id, topic, status, count(*), sum(lag), count(*) over () "
     "from (select *, live_status(group_id, topic, partition) as status "
-    "  from lag where committed_at > ago('1d')"
-    "  or group_id in (select group_id from group_members)) "
+    "  from lag where group_id in (select group_id from recent"
+    "    union all select group_id from group_members)) "
+    "left join recent using (group_id) "
     "where status in ('stalled', 'falling behind') or (status = 'stopped' "
-    "  and committed_at between ago('1d') and ago('30s') "
+    "  and last_at < ago('30s') "
     "  and not " LOCAL_IS_SHARE "and group_id not glob '" PIPELINE_ID_PREFIX
     "*') "
     "group by group_id, topic, status "
-    "order by status = 'stopped', max(committed_at) desc";
+    "order by status = 'stopped', last_at desc";
 
 struct local {
     struct doctor *doctor;
@@ -281,9 +288,13 @@ static bool status_row(void *arg, const struct sql_value *values, size_t count)
                      shell_word(arena, group, "GROUP").ptr));
     if (++local->statuses == LOCAL_STATUSES_SHOWN &&
         values[5].whole > LOCAL_STATUSES_SHOWN) {
-        doctor_tell(local->doctor, "groups", DOCTOR_ADVICE,
-                    STR_LIT("more groups do not keep up"),
-                    STR_LIT("the SQL table lag_status lists them"));
+        doctor_tell(
+            local->doctor, "groups", DOCTOR_ADVICE,
+            arena_printf(
+                arena, "%s more groups do not keep up in a topic",
+                print_number(arena, values[5].whole - LOCAL_STATUSES_SHOWN)
+                    .ptr),
+            STR_LIT("the SQL table lag_status lists them"));
     }
     return local->statuses < LOCAL_STATUSES_SHOWN;
 }

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <sqlite3.h>
 
 struct query_run {
     struct alert_query *query;
@@ -30,6 +31,24 @@ static void query_warn(enum sql_warning kind, const char *text)
     }
 }
 
+/* A label that changes makes a new row at each run, so `after` never passes. */
+static void query_warn_of_label(struct alert_query *query, struct str name)
+{
+    static const char *const changing[] = {
+        "lag",        "behind_ms",      "records", "catch_up_ms", "backlog",
+        "end_offset", "high_watermark", "bytes",   "*_per_second"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(changing); i++) {
+        if (sqlite3_strglob(changing[i], name.ptr) == 0) {
+            (void)why_set(&query->warning, ERR_INVALID,
+                          "the label %s changes, so each run finds a new "
+                          "alert, and `after` never passes: write `%s as "
+                          "value`, or leave it out",
+                          name.ptr, name.ptr);
+        }
+    }
+}
+
 /* After an error, the statement ends at once. */
 static void query_take_columns(void *arg, const struct str *names, size_t count)
 {
@@ -42,6 +61,9 @@ static void query_take_columns(void *arg, const struct str *names, size_t count)
                            "all`, or declare another alert");
     } else {
         run->err = alert_labels_check(names, count, &run->why);
+    }
+    for (size_t i = 0; i < count; i++) {
+        query_warn_of_label(run->query, names[i]);
     }
     sql_set_deadline(run->query->sql, run->err ? 1 : run->query->deadline_ms);
 }

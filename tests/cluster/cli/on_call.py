@@ -199,7 +199,7 @@ def named(alerts):
 @pytest.mark.timeout(MINUTES * 60 + 1200)
 def test_prometheus_gets_exactly_the_readers_in_trouble(new_cluster, tmp_path):
     guide = pages.blocks(pages.page("core/docs/alerts.md"), "lua")
-    [alert] = [block for block in guide if "lag_status" in block]
+    [alert] = [block for block in guide if "consumer_in_trouble" in block]
     cluster = new_cluster(config=f"{CONFIG}alerts = {{}}\n{alert}")
     targets = listen_for_prometheus(cluster)
     leave_unused_groups(cluster)

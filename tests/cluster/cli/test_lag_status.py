@@ -7,6 +7,7 @@ import pytest
 
 import calls
 import group_calls
+import pages
 import share
 from cluster import until
 from consumers import assignment
@@ -263,8 +264,8 @@ def test_queues_and_pipelines(world):
     node = world.cluster[1]
     config = (
         'topics = { out = {} } pipelines = { p = { from = "t", to = "out" } }\n'
-        'groups = { later = { queue = { start = "earliest", window = 100, router = '
-        '{ "not-before", delay = "1d" } } },\n'
+        'groups = { later = { queue = { start = "earliest", window = 100, '
+        'router = { "not-before", delay = "1d" } } },\n'
         'hangs = { queue = { start = "earliest" } } }'
     )
     world.cluster.configure(config)
@@ -359,3 +360,59 @@ def test_a_new_leader_takes_no_small_lag_for_a_backlog(world):
         world.wait(20)
         world.commit("g", offset)
     world.expect(g="falling behind")
+
+
+def test_a_group_is_stopped_where_it_has_never_committed(new_cluster):
+    """It has committed an hour ago by the clock of the commands."""
+    world = World(new_cluster(1, **QUICK), partitions=2)
+    node = world.cluster[1]
+    world.wait(-3600)
+    world.join("dies", (0, 1))
+    world.commit("dies", 0)
+    world.leave("dies")
+    world.send(3, 1)
+    told = node.cli("doctor", "--data", node.data, status=None).stdout
+    assert 'group "dies" is stopped in 1 partition' in " ".join(told.split())
+    guide = pages.blocks(pages.page("core/docs/alerts.md"), "lua")
+    [alert] = [block for block in guide if "consumer_in_trouble" in block]
+    query = alert.split("[[")[1].split("]]")[0]
+    assert world.rows(query) == [("dies", "t", None)]
+
+
+def test_doctor_trusts_a_reader_of_a_view_after_a_failover(new_cluster):
+    config = 'topics = { t = {} } views = { v = { from = "t" } }'
+    cluster = new_cluster(config=config).start()
+    cluster.wait_in_sync("t")
+    cluster.produce("t", [b"x"] * 3)
+    with cluster.leader("t").connect() as raw:
+        until("the view is read", lambda: calls.offsets(calls.fetch(raw, "v")))
+    with cluster.controller().connect() as raw:
+        for offset in 0, 3:
+            assert calls.commit(raw, "g", "v", offset) == 0
+    cluster.leader("t").stop()
+    node = cluster.leader("t")
+    told = node.cli("doctor", "--data", node.data, status=None).stdout
+    assert "consumer groups: no skipped records" in told
+
+
+def test_a_pipeline_learns_no_long_patience(world):
+    group = "tidemark.pipeline.p"
+    world.cluster.configure(
+        'topics = { out = {} } pipelines = { p = { from = "t", to = "out", '
+        'processor = "fails" } }'
+    )
+    node = world.cluster[1]
+    (node.folder / "plugins").mkdir(exist_ok=True)
+    (node.folder / "plugins/fails.lua").write_text(
+        "return { api = 1, on_record = function(r) assert(r.value == 'x') end }"
+    )
+    node.cli("apply", "--yes")
+    for end in 1, 2:
+        world.wait(600)
+        world.send()
+        query = f"select 1 from offsets where offset = {end}"
+        until("the pipeline commits", lambda query=query: world.rows(query))
+    world.cluster.produce("t", [b"bad"])
+    world.wait(200)
+    # The first restarts of its worker count as rebalances.
+    until("it stalls", lambda: world.statuses() == {group: "stalled"})

@@ -33,6 +33,7 @@ def test_config_check_names_the_line_and_the_remedy(tmp_path):
         ("{ sql = ('x'):rep(20000) }", "shorten it to 16384"),
         (alert(ONE, every="500ms"), "1s"),
         (alert(ONE, after="8d"), "7d"),
+        ("{ query = 'select 1 as a' }", '"query"; write sql'),
         (alert(ONE, evry="1s"), 'did you mean "every"?'),
     ):
         said = check(tmp_path, declare(a=text), 1)
@@ -131,6 +132,12 @@ def test_a_plan_warns_of_an_endless_query_and_checks_the_next(site):
     assert "is not a valid label" in said
 
 
+def test_a_plan_warns_of_a_label_that_changes(site):
+    said = site.plan(a=alert("select group_id, behind_ms from lag"))
+    assert "write `behind_ms as value`" in " ".join(said.split())
+    assert "warning" not in site.plan(a=alert(LATE))
+
+
 def test_only_absent_and_the_flag_delete_an_alert(site):
     site.apply(a=alert(ONE))
     site.wait("firing")
@@ -163,6 +170,13 @@ def test_a_saved_plan_is_applied_unless_the_alert_has_changed(site):
     site.plan("--out", "third", "--allow-delete", a=alert(TWO), b=ABSENT)
     site.run("apply", "third")
     assert site.rules() == {"a": TWO}
+
+
+def test_a_query_sees_the_alerts_of_a_first_start(start_broker, tmp_path):
+    """meta.db gets its tables a moment after the broker is ready."""
+    for _ in range(10):
+        site = Alerting(start_broker, tmp_path, own=declare(a=alert(ONE)))
+        assert site.rules() == {"a": ONE}
 
 
 def test_an_unchanged_file_undoes_no_apply(start_broker, tmp_path):

@@ -187,7 +187,8 @@ static void words_fit_their_place(void **state)
     assert_string_equal(complete("select ", "client_s"), "");
     assert_string_equal(complete("select ", "software_"), "software_version ");
     assert_string_equal(complete(".", "s"), "schema ");
-    assert_string_equal(complete(".schema ", "la"), "lag lag_history ");
+    assert_string_equal(complete(".schema ", "la"),
+                        "lag lag_history lag_status ");
     assert_string_equal(complete("select 1 from lag l where l.", "o"),
                         "offset owner ");
 }
