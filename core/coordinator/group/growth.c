@@ -4,8 +4,10 @@
 #include "base/bytes.h"
 #include "coordinator/consumer/embedded_core.h"
 
-/* Before each round. The first lets the other brokers apply the command. */
-static const int64_t growth_pauses_ms[] = {1000, 9000, 9000};
+/* Before each round. The first lets the other brokers apply the command. Every
+ * second round only fails fetches, and starts no rebalance: Java drops the
+ * error of a fetch if it rejoins before it has read it. */
+static const int64_t growth_pauses_ms[] = {1000, 4500, 4500, 4500, 4500, 4500};
 
 /* What a group's assignment has of a grown topic or of one of its views. */
 struct growth_share {
@@ -80,7 +82,7 @@ static void growth_check_group(struct growth *growth,
             reader = share->reader;
         }
     }
-    if (!str_is_null(reader)) {
+    if (!str_is_null(reader) && growth->round % 2 == 0) {
         growth->rebalance(growth, stored->group_id, reader);
     }
     map_fini(&shares);

@@ -7,8 +7,8 @@
  * each connection, and the coordinator also rebalances them.
  *
  * A client may ask a broker that does not know the partitions yet, so there are
- * three rounds. There are no more, because an assignor may leave partitions
- * out. */
+ * three rebalances, and six failed fetches. There are no more, because an
+ * assignor may leave partitions out. */
 #ifndef COORD_GROWTH_H
 #define COORD_GROWTH_H
 

@@ -52,7 +52,8 @@ def assignment(topic, partitions):
 
 def join(raw, group, topic, partitions, member=None):
     """A stable classic group whose only member has these partitions."""
-    how = {**group_calls.reads(topic), "SessionTimeoutMs": 120_000}
+    how = {**group_calls.reads(topic), "SessionTimeoutMs": 120_000,
+           "RebalanceTimeoutMs": 120_000}
     joined = (group_calls.join(raw, group, member=member, **how) if member
               else group_calls.enter(raw, group, **how))
     assert group_calls.sync(raw, group, joined, [
@@ -198,6 +199,18 @@ def test_a_fetch_fails_once_and_only_while_a_group_lacks_partitions(
         until(lambda: group_calls.beat(raw, other, bystander) == REBALANCING)
         assert group_calls.beat(raw, topic, joined) == 0
         assert calls.fetch(late, topic)["ErrorCode"] == 0
+
+
+def test_fetches_also_fail_between_the_rebalances(site, raw, topic):
+    """Java drops the error of a fetch if it rejoins before it has read it."""
+    calls.create(raw, topic)
+    join(raw, topic, topic, [0])
+    with site.connect() as reader:
+        assert calls.fetch(reader, topic)["ErrorCode"] == 0
+        grow(raw, topic, 2)
+        for _ in range(4):  # one more than there are rebalances
+            until(lambda: calls.fetch(reader, topic)["ErrorCode"] == NOT_LEADER,
+                  20)
 
 
 def test_a_leader_with_old_metadata_gets_another_round(site, raw, topic):
