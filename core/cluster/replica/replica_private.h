@@ -129,9 +129,9 @@ struct replica {
     struct counter bytes_in;
     struct meter rate; /* of the offsets that it appends as the leader */
     int64_t rate_end;  /* the owner loop's */
-    _Atomic int64_t arrived_end; /* the last stable offset at the next time */
+    _Atomic int64_t arrived_end;     /* last stable offset at last_arrival_ms */
     _Atomic int64_t last_arrival_ms; /* 0: none since it began to lead */
-    _Atomic int64_t led_from; /* the last stable offset at that beginning */
+    _Atomic int64_t led_from; /* last stable offset when it began to lead */
     pthread_mutex_t arrivals_lock; /* guards the next two */
     struct arrival first_arrival;  /* the offsets from before that */
     struct arrivals *arrivals;     /* owned; NULL until it has a mark */

@@ -268,8 +268,7 @@ static const struct metric groups[] = {
     {"tidemark_group_lag_seconds", "gauge",
      "Age of the oldest record that the group has not committed, in the "
      "partitions that this broker leads; 0 if there is none, and absent if it "
-     "is "
-     "unknown.",
+     "is unknown.",
      NULL},
 };
 

@@ -91,9 +91,8 @@ void group_show_json(const struct group_change *change)
     }
 }
 
-/* "1 offset", "1,200 offsets" */
-static const char *group_show_many(struct arena *arena, int64_t count,
-                                   const char *noun)
+const char *group_show_many(struct arena *arena, int64_t count,
+                            const char *noun)
 {
     return arena_printf(arena, "%.*s %s%s", STR_ARG(print_number(arena, count)),
                         noun, count == 1 ? "" : "s")

@@ -15,6 +15,9 @@ struct group_sum {
 };
 
 struct group_sum group_show_count(const struct group_change *change);
+/* "1 offset", "1,200 offsets"; in the arena. */
+const char *group_show_many(struct arena *arena, int64_t count,
+                            const char *noun);
 /* "group "billing"" or "3 groups"; in the arena. */
 const char *group_show_whose(struct group_change *change);
 /* A table of all offsets, and the sum. */

@@ -14,6 +14,7 @@
 #include "tools/cli/print.h"
 #include "tools/client/ask.h"
 #include "tools/group/group_change.h"
+#include "tools/group/group_show.h"
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -171,16 +172,6 @@ static struct str unused_explain(struct str kept)
     return kept;
 }
 
-/* "1 group", "2,100 groups" */
-static const char *unused_count(const struct unused *u, int64_t count,
-                                const char *noun)
-{
-    return arena_printf(u->arena, "%.*s %s%s",
-                        STR_ARG(print_number(u->arena, count)), noun,
-                        count == 1 ? "" : "s")
-        .ptr;
-}
-
 /* The most recently used groups come first, because they need a look. */
 static void unused_show_table(const struct unused *u, bool is_kept, FILE *out)
 {
@@ -211,7 +202,7 @@ static void unused_show_table(const struct unused *u, bool is_kept, FILE *out)
     }
     if (count > shown_max) {
         fprintf(out, "and %s; --dry-run lists all\n",
-                unused_count(u, count - shown_max, "older group"));
+                group_show_many(u->arena, count - shown_max, "older group"));
     }
 }
 
@@ -227,13 +218,13 @@ static void unused_show(const struct unused *u, FILE *out)
         return;
     }
     fprintf(out, "%s with %s had no member and no commit for %s\n",
-            unused_count(u, sum.groups, "group"),
-            unused_count(u, sum.offsets, "offset"), u->time);
+            group_show_many(u->arena, sum.groups, "group"),
+            group_show_many(u->arena, sum.offsets, "offset"), u->time);
     if (sum.offsets > CORRECTIONS_ROWS_MAX) {
         fprintf(out,
                 "note: `tidemark group undo` can bring back only the most "
                 "recently used ones, with %s in all\n",
-                unused_count(u, CORRECTIONS_ROWS_MAX, "offset"));
+                group_show_many(u->arena, CORRECTIONS_ROWS_MAX, "offset"));
     }
 }
 
@@ -362,9 +353,9 @@ static enum err unused_delete(struct unused *u, FILE *out)
     if (err) {
         return why_wrap(&u->cli.why, err,
                         "stopped after %s; run the command again for the rest",
-                        unused_count(u, deleted, "group"));
+                        group_show_many(u->arena, deleted, "group"));
     }
-    fprintf(out, "deleted %s%s\n", unused_count(u, deleted, "group"),
+    fprintf(out, "deleted %s%s\n", group_show_many(u->arena, deleted, "group"),
             deleted > 0 ? "; to take one back: tidemark group undo GROUP" : "");
     return ERR_NONE;
 }
@@ -395,11 +386,12 @@ int group_unused_delete(const struct args *args)
         unused_show(&u, out);
     }
     if (!is_dry && unused_add_up(&u).groups > 0) {
-        if (!cli_agree(cli, "nothing was deleted",
-                       arena_printf(
-                           u.arena, "delete %s?",
-                           unused_count(&u, unused_add_up(&u).groups, "group"))
-                           .ptr)) {
+        if (!cli_agree(
+                cli, "nothing was deleted",
+                arena_printf(
+                    u.arena, "delete %s?",
+                    group_show_many(u.arena, unused_add_up(&u).groups, "group"))
+                    .ptr)) {
             return cli_end(cli);
         }
         cli_check(cli, unused_delete(&u, out));

@@ -15,8 +15,8 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 
-/* So long, groups are asked for one by one, and then all at once. A page of
- * groups must not pay for thousands of unused ones. */
+/* A query asks for groups one by one for this long, and then for all at once.
+ * A page of groups must not pay for thousands of unused ones. */
 enum { GROUP_LIVE_SINGLY_MS = 50 };
 
 /* -1: unknown. */
