@@ -11,7 +11,8 @@ import produce
 from lag_history import cpu_s
 from operator_goals import timed
 from options import SCALE
-from results import Row, above, expect, progress, short
+from results import Row, expect, progress, short
+from verdicts import at_most
 
 CORE_PERCENT, DEFAULT_EVERY_S = 2, 60  # the goal
 PARTITIONS, EVERY_S, ROUNDS = 100, 10, 4
@@ -102,5 +103,5 @@ def run() -> Iterator[Row]:
                 "% of a core, at one a minute": short(percent),
             },
             spent,
-            above(percent, CORE_PERCENT, "% of a core"),
+            at_most(percent, CORE_PERCENT, "% of a core"),
         )

@@ -12,12 +12,13 @@ from collections.abc import Iterator
 
 import brokers
 from options import PAIRS, ROOT, SHRINK
-from results import Row, above, progress, short
+from results import Row, progress, short
 
 sys.path.append(str(ROOT / "tests/it/lib"))
 
 from consumers import Consumer, complete, rebalance  # noqa: E402
 from wire import Connection  # noqa: E402
+from verdicts import at_most
 
 MEMBERS, PARTITIONS, GOAL_MS = 1000 // SHRINK, 10_000 // SHRINK, 100
 TOPICS = [f"t{n}" for n in range(10)]
@@ -99,7 +100,7 @@ def run() -> Iterator[Row]:
                        "rebalance, ms": short(whole),
                        "ratio to no assignor": short(whole / plain)},
                       {"script": alone, "rebalance": whole, "plain": plain},
-                      above(max(alone, whole - plain), GOAL_MS,
-                            f"{name}: added ms"))
+                      at_most(max(alone, whole - plain), GOAL_MS,
+                              f"{name}: added ms"))
     finally:
         broker.end()

@@ -1,7 +1,7 @@
 """Runs the cases, and prints and saves the result of each.
 
-A case fails if it cannot run or if a result is wrong. A missed goal is only
-noted, because times depend on the machine."""
+A case fails if it cannot run or if a result is wrong. A missed goal or a
+regression is only reported, because times depend on the machine."""
 import dataclasses
 import os
 import signal
@@ -41,6 +41,7 @@ import slow_disk
 import splitting
 import transactions
 import validators
+import verdicts
 import views
 import wide_cluster
 
@@ -143,7 +144,7 @@ def main(names):
     if unknown:
         sys.exit(f"no case {unknown[0]}: there are {' '.join(CASES)}")
     names = [name for name in CASES if name in names or not names]
-    common, failed = conditions(), []
+    common, failed, judged = conditions(), [], {}
     if common["remark"]:
         print("the machine is busy: times and rates say little, ratios and "
               "CPU a little more", file=sys.stderr)
@@ -152,9 +153,14 @@ def main(names):
         result = measure(name)
         results.save(name, {**common, **result})
         print(f"{results.report(result)}{name} took {result['seconds']} s\n")
+        judged[name] = results.verdicts_of(result)
         if "error" in result:
             failed.append(name)
     print("the results are in build/bench/results.md and results.json")
+    print(verdicts.summary(judged))
+    if common["remark"] or not common["is_full"]:
+        print("these verdicts say little: goals and guards are for a run of "
+              "full size with Kafka, on an idle machine")
     if failed:
         print("failed:", *failed)
     print(f"{len(names) - len(failed)} passed, {len(failed)} failed")

@@ -24,6 +24,7 @@ FIGURES = {
     "gentle_ms": "median after a gentle start, ms",
     "of_gentle": "ratio of sudden to gentle",
     "router_ns": "CPU ns each, beyond no router",
+    "of_no_router": "ratio to the CPU time without a router",
     "of_idle": "ratio to the rate beside an idle queue",
     "memory_bytes": "memory, bytes each",
     "peak_mb": "peak memory, MiB",
@@ -52,12 +53,15 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
                                     if some else "")
         for name, some in ratios.items():
             cells[f"ratio to {BROKERS[name]}"] = spread(some) if some else ""
-        missed = [f"{FIGURES[figure]} {goal}" for goal in case.goals
-                  if goal.figure == figure and goal.is_missed(runs, ratios)]
+        row = Row(cells, {"figure": figure, "runs": runs, "ratios": ratios})
+        for goal in case.goals:
+            if goal.figure == figure:
+                row.verdicts += goal.judge(
+                    runs, ratios, f"{case.title}: {FIGURES[figure]}"
+                    + (f", x {BROKERS[goal.beside]}" if goal.beside else ""))
         if figure == "cpu_ns" and not is_warm:
-            missed.append("a steady Kafka: repeat the case with a higher WARM")
-        yield Row(cells, {"figure": figure, "runs": runs, "ratios": ratios},
-                  missed)
+            row.note = "Kafka was not warm: repeat the case with a higher WARM"
+        yield row
         title = ""
 
 

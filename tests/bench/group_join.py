@@ -10,7 +10,8 @@ from collections.abc import Iterator
 
 import brokers
 from options import PAIRS, ROOT, SHRINK, WITH_KAFKA
-from results import Row, above, expect, progress, short, spread
+from results import Row, expect, progress, short, spread
+from verdicts import at_most
 
 MEMBERS, JOINS = 100 // SHRINK, 2 * PAIRS
 PARTITIONS = 2 * (MEMBERS + JOINS + 1)  # each newcomer gets two
@@ -52,12 +53,13 @@ def run() -> Iterator[Row]:
         kafka.close()
     ratio = theirs and (statistics.median(ours["first_ms"]) /
                         statistics.median(theirs["first_ms"]))
-    missed = {"first_ms": above(ratio or 0, 1 / 3, "first record, x Kafka"),
-              "revoked": above(max(ours["revoked"]), 0, "revoked partitions")}
+    judged = {"revoked": at_most(max(ours["revoked"]), 0, "revoked partitions")}
+    if ratio:
+        judged["first_ms"] = at_most(ratio, 1 / 3, "first record, x Kafka")
     for figure, title in FIGURES.items():
         yield Row({"figure": title, "Tidemark": spread(ours[figure]),
                    "Kafka": spread(theirs[figure]) if theirs else "",
                    "ratio to Kafka":
                        short(ratio) if ratio and figure == "first_ms" else ""},
                   {"tidemark": ours[figure], "kafka": theirs.get(figure)},
-                  missed.get(figure, []))
+                  judged.get(figure, []))

@@ -8,7 +8,7 @@ broker("KEY=VALUE", ...) starts a broker with these settings; its topics are
 made by the module.
 
 A cost of type int is a count, which is the same on any machine: above LIMIT,
-the case fails. For a time, LIMIT is only a goal."""
+the case fails. For a time, LIMIT is only a goal or a Guard."""
 import contextlib
 import importlib.util
 import pathlib
@@ -20,7 +20,8 @@ from collections.abc import Callable, Iterator
 import ask
 import brokers
 from options import LONG_PAIRS, SHRINK
-from results import Row, above, progress, short
+from results import Row, progress, short
+from verdicts import at_most
 
 FACTOR = 10
 FOLDER = pathlib.Path(__file__).parent / "growth"
@@ -100,4 +101,4 @@ def run(name: str) -> Iterator[Row]:
     yield Row({"cost": (module.__doc__ or name).splitlines()[0].rstrip("."),
                "N": f"{sizes[0]:,}", "at N": short(usual),
                f"at {FACTOR} N": short(large), "ratio": short(ratio)},
-              costs, above(ratio, module.LIMIT, "ratio"))
+              costs, at_most(ratio, module.LIMIT, "ratio"))

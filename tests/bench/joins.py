@@ -11,10 +11,12 @@ import pipelines
 from cases import client
 from options import SCALE
 from pipelines import OURS, row
-from results import Row, above
+from results import Row
+from verdicts import Guard, at_most
 
 ORDERS = int(300_000 * SCALE)  # each has one payment
 GROWTH_MAX = 1.1  # of the memory, for ten times the backlog
+RATIOS = (Guard(1.98), Guard(1.57))  # the least ratio to each of STREAMS
 DAY_MS, GAP_MS = 86_400_000, 60_000
 CONFIG = """topics = { orders = {}, payments = {}, target = {} }
 pipelines = { job = { from = { "orders", "payments" }, to = "target",
@@ -42,7 +44,7 @@ def compare() -> Iterator[Row]:
         ours = Job(OURS, broker.boot, [broker.pid, broker.worker()], NAMES)
         found = pipelines.take_turns(ours, "Join", ["rate"])
     yield row("records a second", found["rate"], [])
-    yield from pipelines.ratio_rows(found["ratio"])
+    yield from pipelines.ratio_rows(found["ratio"], RATIOS)
 
 
 def peak_mb(orders: int) -> float:
@@ -58,5 +60,7 @@ def run() -> Iterator[Row]:
     peaks = {orders: peak_mb(orders) for orders in (ORDERS, 10 * ORDERS)}
     for orders, peak in peaks.items():
         yield row(f"peak memory of the worker, {2 * orders:,} records, MB",
-                  {OURS: [peak]}, above(peak / peaks[ORDERS], GROWTH_MAX,
-                                        "growth for ten times the backlog"))
+                  {OURS: [peak]},
+                  at_most(peak / peaks[ORDERS], GROWTH_MAX,
+                          "growth for ten times the backlog")
+                  * (orders != ORDERS))

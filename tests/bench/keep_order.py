@@ -15,8 +15,9 @@ import layout
 from cases import confluent, python_clients
 from options import PAIRS, ROOT, SCALE, SHRINK
 from partitions import bursts, open_topic
-from results import Row, above, expect, progress, short, spread
+from results import Row, expect, progress, short, spread
 from trios import TidemarkTrio
+from verdicts import at_most
 
 PARTITIONS, ADDED, RECORDS = 100 // SHRINK, 2, 200_000
 COMMIT_S = 5  # the client's default interval
@@ -122,14 +123,14 @@ def change_row(topic: str, kind: str, turns: list[dict[str, Figures]]) -> Row:
         row.cells[f"longest wait of the {client}, ms"] = spread(runs(figure))
         row.cells[f"{client}: beyond no change, ms"] = (
             spread(added) * (kind != "none"))
-        if topic == "ordered":
-            row.missed += above(max(added), most,
-                                f"{kind}: {client}'s delay, ms")
+        if topic == "ordered" and kind != "none":
+            row.verdicts += at_most(max(added), most,
+                                    f"{kind}: {client}'s delay, ms")
     row.cells["until new partitions are read, s"] = (
         spread(runs("new_s")) * (kind == "growth"))
     if kind == "growth":
-        row.missed += above(max(runs("new_s")), GOAL_NEW_PARTITIONS_S,
-                            "seconds until new partitions are read")
+        row.verdicts += at_most(max(runs("new_s")), GOAL_NEW_PARTITIONS_S,
+                                "seconds until new partitions are read")
     return row
 
 
@@ -178,5 +179,5 @@ def run_cost() -> Iterator[Row]:
                    "without": short(statistics.median(free)),
                    "ratio": spread(ratios)},
                   {"ordered": ours, "free": free},
-                  above(statistics.median(ratios), GOAL_RATIO,
-                        f"{figure}, x no keep_order"))
+                  at_most(statistics.median(ratios), GOAL_RATIO,
+                          f"{figure}, x no keep_order"))

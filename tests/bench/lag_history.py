@@ -17,7 +17,8 @@ import growth
 import produce
 from operator_goals import timed
 from options import PAIRS, ROOT, SCALE
-from results import Row, above, expect, progress, short, spread
+from results import Row, expect, progress, short, spread
+from verdicts import at_most
 
 DAY_MS, CHART_MS, CORE_PERCENT = 200, 1000, 1  # the goals
 UNUSED, LIVE, UNUSED_PARTITIONS, SPREAD_RECORDS = 20_000, 20, 12, 1000
@@ -74,7 +75,7 @@ def run_queries() -> Iterator[Row]:
                     "ratio to `select 1`": spread([a / b for a, b in turns]),
                 },
                 turns,
-                above(statistics.median(ours), DAY_MS, f"{title}: ms")
+                at_most(statistics.median(ours), DAY_MS, f"{title}: ms")
                 if DAY in query
                 else [],
             )
@@ -132,7 +133,7 @@ def run_sampling() -> Iterator[Row]:
                     "% of a core, at one a minute": short(percent),
                 },
                 spent,
-                above(percent, CORE_PERCENT, "% of a core")
+                at_most(percent, CORE_PERCENT, "% of a core")
                 if offsets <= 10_000
                 else [],
             )
@@ -188,7 +189,7 @@ def run_unused_week() -> Iterator[Row]:
                     "ms": spread(turns),
                 },
                 turns,
-                above(statistics.median(turns), CHART_MS, f"{title}: ms")
+                at_most(statistics.median(turns), CHART_MS, f"{title}: ms")
                 if "chart" in title
                 else [],
             )

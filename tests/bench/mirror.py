@@ -20,7 +20,8 @@ import layout
 import produce
 import warmup
 from options import PAIRS, SCALE, SHRINK, TMP, WARM_S, WITH_KAFKA
-from results import Row, above, expect, progress, spread
+from results import Row, expect, progress, spread
+from verdicts import Verdict, at_least, at_most
 
 RECORDS, SIZE, PARTITIONS = int(300_000 * SCALE), 1024, 12
 TIMED_RECORDS = int(1000 * SCALE)
@@ -174,24 +175,24 @@ def measure_maker(source: brokers.Process, name: str) -> Samples:
                 maker.kill()
 
 
-def row(title: str, samples: Samples, missed: list[str]) -> Row:
+def row(title: str, samples: Samples, verdicts: list[Verdict]) -> Row:
     return Row({"figure": title, **{
         name: spread(samples[name]) if name in samples else ""
-        for name in (OURS, SYNCED, *MAKERS)}}, samples, missed)
+        for name in (OURS, SYNCED, *MAKERS)}}, samples, verdicts)
 
 
-def missed_goals(figure: str, samples: Samples) -> list[str]:
+def judge(figure: str, samples: Samples) -> list[Verdict]:
     ratios = {name: statistics.median(samples[OURS])
               / statistics.median(samples[name])
               for name in MAKERS if name in samples}
     if figure == "rate":
-        return [f"rate >= {RATIO_MIN} x {name}"
-                for name, ratio in ratios.items() if ratio < RATIO_MIN]
+        return [verdict for name, ratio in ratios.items()
+                for verdict in at_least(ratio, RATIO_MIN, f"rate, x {name}")]
     if figure == "cpu_ns":
-        return [f"CPU <= {CPU_SHARE_MAX} x {name}"
-                for name, ratio in ratios.items() if ratio > CPU_SHARE_MAX]
+        return [verdict for name, ratio in ratios.items()
+                for verdict in at_most(ratio, CPU_SHARE_MAX, f"CPU, x {name}")]
     if figure == "p99_ms":
-        return above(*samples[SYNCED], P99_MS_MAX, "p99 in ms")
+        return at_most(*samples[SYNCED], P99_MS_MAX, "p99 in ms")
     return []
 
 
@@ -203,7 +204,7 @@ def compare(source: brokers.Process) -> Iterator[Row]:
         found[name] = measure(source, name)
     for figure, title in TITLES.items():
         samples = {name: turns[figure] for name, turns in found.items()}
-        yield row(title, samples, missed_goals(figure, samples))
+        yield row(title, samples, judge(figure, samples))
 
 
 def first_copy(source: brokers.Process, width: int) -> dict[str, float]:
@@ -225,8 +226,9 @@ def growth(source: brokers.Process) -> Iterator[Row]:
         for width, turns in found.items():
             values = [turn[figure] for turn in turns]
             yield row(f"{width:,} partitions: {figure}", {SYNCED: values},
-                      above(statistics.median(values) / least, GROWTH_MAX,
-                            "growth for ten times the partitions"))
+                      at_most(statistics.median(values) / least, GROWTH_MAX,
+                              f"{figure}: growth for ten times the partitions")
+                      * (width != WIDTHS[0]))
 
 
 def run() -> Iterator[Row]:

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 
 import ask
 from options import PAIRS, SCALE
-from results import Row, above, expect, spread
+from results import Row, expect, spread
 from trios import TidemarkTrio
+from verdicts import at_most
 
 FETCH = 1
 LEADER, FOLLOWER = 1, 2
@@ -61,4 +62,4 @@ def run() -> Iterator[Row]:
     yield Row({"ms at the leader": spread([turn[0] for turn in turns]),
                "ms at the follower": spread([turn[1] for turn in turns]),
                "difference": spread(more)}, turns,
-              above(statistics.median(more), MORE_MS_MAX, "more milliseconds"))
+              at_most(statistics.median(more), MORE_MS_MAX, "added ms"))

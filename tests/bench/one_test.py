@@ -14,7 +14,8 @@ from collections.abc import Iterator
 import apache_kafka
 import brokers
 from options import PAIRS, ROOT, TMP, WITH_KAFKA
-from results import Row, above, expect, spread
+from results import Row, expect, spread
+from verdicts import at_most
 
 GOAL_MS = 300
 
@@ -86,7 +87,7 @@ def run() -> Iterator[Row]:
             cells["Kafka, ms"] = spread([kafka for _, kafka in turns])
             cells["times as fast"] = spread([b / a for a, b in turns])
         yield Row(cells, turns,
-                  above(statistics.median(ours), GOAL_MS, "ms for a test"))
+                  at_most(statistics.median(ours), GOAL_MS, "ms for a test"))
 
 
 if __name__ == "__main__":

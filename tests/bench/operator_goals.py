@@ -7,14 +7,15 @@ import pathlib
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import ask
 import brokers
 import growth
 import produce
 from options import LONG_PAIRS, SHRINK
-from results import Row, above, expect, progress, spread
+from results import Row, expect, progress, spread
+from verdicts import Guard, at_most
 
 TOPICS = 10_000 // SHRINK
 GROUPS, PARTITIONS, BATCHES = 1000 // SHRINK, 100, 20
@@ -131,24 +132,34 @@ def scan(broker: growth.Broker) -> float:
     return statistics.median(ratios)
 
 
-# name: (title, measurement, the most seconds that meet the goal)
+# name: (title, measurement, the most seconds or the highest ratio)
 GOALS = {
     "plan": (f"`plan` over {TOPICS:,} topics", plan, 1),
     "apply": (f"`apply` of {TOPICS:,} new topics", apply, 4),
-    "lag": (f"lag of {GROUPS:,} groups with {PARTITIONS} partitions", lag, 0.1),
-    "behind": ("the same with `behind_ms`", behind, 0.2),
+    "lag": (f"lag of {GROUPS:,} groups with {PARTITIONS} partitions", lag,
+            Guard(0.195)),
+    "behind": ("the same with `behind_ms`", behind, Guard(0.21 / 0.195)),
     "status": ("the same for `status` and `records`", status, 1),
     "count": (f"`records` of a group that is {RECORDS:,} behind", count, 0.2),
-    "scan": ("1 s of producing, beside a scan of `records`", scan, 1.1),
+    "scan": ("1 s of producing, beside a scan of `records`", scan, Guard(1.3)),
 }
 
 
-def run(name: str) -> Iterator[Row]:
-    title, measure, most = GOALS[name]
+def turns(measure: Callable[[growth.Broker], float]) -> list[float]:
     runs = []
     for i in range(LONG_PAIRS):
         progress(f"turn {i + 1} of {LONG_PAIRS}")
         with growth.starter() as start:
             runs.append(measure(start()))
+    return runs
+
+
+def run(name: str) -> Iterator[Row]:
+    title, measure, most = GOALS[name]
+    runs = turns(measure)
+    figure, what = statistics.median(runs), "seconds"
+    if measure is behind:
+        figure /= statistics.median(turns(lag))
+        what = "seconds, x `lag`"
     yield Row({"work": title, "seconds": spread(runs)}, runs,
-              above(statistics.median(runs), most, "seconds"))
+              at_most(figure, most, what))

@@ -4,6 +4,7 @@
 A table stands between `<!-- cases: NAME ... -->` and `<!-- end -->`. It stays
 as it is unless all its cases have passed at full size. While any table stays,
 so does the table of the machine, and each new table says how its own differs.
+The table of verdicts gets new rows for the cases of each new table.
 """
 import argparse
 import json
@@ -15,6 +16,7 @@ import textwrap
 import chart
 import results
 import summaries
+import verdicts
 from options import ROOT
 
 GUIDE = ROOT / "core/docs/performance.md"
@@ -62,17 +64,22 @@ def rewrite(pages: list[str],
                                 for part, text in machine.items()])
         pages = [MACHINE.sub(lambda _: f"\n{stated}\n", page) for page in pages]
     note = machine_note(machine, MACHINE.search("".join(pages))[0])
+    judged = {}
 
     def replace(found: re.Match) -> str:
         names = found[2].split()
         if any(name in missing for name in names):
             return found[0]
+        # Results that were saved without verdicts must not erase any.
+        judged.update({name: results.verdicts_of(cases[name]) for name in names
+                       if "verdicts" in cases[name]["rows"][0]})
         return found[1] + block(names, cases, note)
 
     if all(name in cases for name in chart.CASES):
         link = PICTURE_LINK + (f"{note}\n\n" if note else "")
         pages = [CHART.sub(lambda _: link, page) for page in pages]
     pages = [TABLE.sub(replace, page) for page in pages]
+    pages = [verdicts.rewrite(page, judged) for page in pages]
     return summaries.rewrite(pages), missing
 
 

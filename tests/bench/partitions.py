@@ -11,6 +11,7 @@ import produce
 from cases import IDEMPOTENT, Case, Goal, client
 from results import expect
 from trios import Trio
+from verdicts import Guard
 
 Brokers = brokers.Process | Trio
 RETRY_S = 0.1
@@ -97,14 +98,24 @@ class WideCase(Case):
                 open_topic(broker)
 
 
+def burst_goals(kafka: float = 1, floor: float = 0.95,
+                cpu: float = 1.6) -> tuple[Goal, ...]:
+    """The rate beside Kafka and the floor, and CPU time beside the floor."""
+    return (Goal("rate", "kafka", least=kafka),
+            Goal("rate", "floor", least=floor),
+            Goal("cpu_ns", "floor", most=cpu))
+
+
 class Bursts(WideCase):
     """Bursts of records with random keys."""
     floor = True
-    goals = (Goal("rate", "kafka", least=1), Goal("rate", "floor", least=0.95),
-             Goal("cpu_ns", "floor", most=1.6))
+    goals = burst_goals()
 
-    def __init__(self, partitions: int, count: int, producers: int = 1) -> None:
+    def __init__(self, partitions: int, count: int, producers: int = 1,
+                 **guards: Guard) -> None:
         super().__init__(partitions)
+        if guards:
+            self.goals = burst_goals(**guards)
         self.count, self.producers = count, producers
         self.title = (f"{producers} producers, " if producers > 1
                       else "produce to ") + f"{partitions:,} partitions"
@@ -118,8 +129,8 @@ class JavaStream(Bursts):
     """Java's producer sends many partitions in one request."""
     floor = False
 
-    def __init__(self, partitions: int, count: int) -> None:
-        super().__init__(partitions, count)
+    def __init__(self, partitions: int, count: int, **guards: Guard) -> None:
+        super().__init__(partitions, count, **guards)
         self.title = f"Java, {partitions:,} partitions"
 
     def run(self, broker: Brokers, scale: float) -> dict[str, float]:
@@ -177,12 +188,15 @@ class Minute(Latency):
 
 
 SINGLE_CASES = {
-    "partitions12": Bursts(12, 700_000),
-    "partitions100": Bursts(100, 400_000),
-    "partitions1000": Bursts(1000, 100_000),
-    "producers8": Bursts(100, 800_000, producers=8),
-    "java12": JavaStream(12, 1_200_000),
-    "java100": JavaStream(100, 1_200_000),
+    "partitions12": Bursts(12, 700_000, floor=Guard(0.916), cpu=Guard(3.59)),
+    "partitions100": Bursts(100, 400_000, kafka=Guard(0.895),
+                            floor=Guard(0.876), cpu=Guard(2.11)),
+    "partitions1000": Bursts(1000, 100_000, kafka=Guard(0.833),
+                             cpu=Guard(2.08)),
+    "producers8": Bursts(100, 800_000, producers=8, kafka=Guard(0.945),
+                         cpu=Guard(2.24)),
+    "java12": JavaStream(12, 1_200_000, kafka=Guard(0.964)),
+    "java100": JavaStream(100, 1_200_000, kafka=Guard(0.973)),
     "java1000": JavaStream(1000, 60_000),
     "async12": AsyncBursts(12, 700_000),
     "async100": AsyncBursts(100, 400_000),

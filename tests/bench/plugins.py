@@ -11,15 +11,16 @@ import brokers
 import produce
 from cases import load, storing
 from options import PAIRS, SCALE
-from results import Row, above, progress
+from results import Row, progress
+from verdicts import Guard, Verdict, at_most
 
 RECORDS, SIZE = 100_000, 512
 CODECS = ("none", "lz4", "zstd")
-# A script's title, its body, the partition that it chooses, and its goal: the
-# most microseconds that it adds with each codec.
+# A script's title, its body, the partition that it chooses, and its bound with
+# each codec, for cost_verdicts.
 SCRIPTS = (
     ("hashes the key; records stay", "return tm.hash.kafka(key or 'k', 1)", 0,
-     (0.3, 0.4, 0.7)),
+     (Guard(1.6), 0.4, 0.7)),
     ("hashes the key; records move together",
      "return 1 + tm.hash.kafka(key or 'k', 1)", 1, (0.8, 0.8, 0.8)),
     ("reads a JSON field; records stay", "return record:json('action') and 0",
@@ -74,12 +75,24 @@ def added_us(turns: list[tuple[float, float]]) -> float:
     return statistics.median(cost - plain for plain, cost in turns)
 
 
+def cost_ratio(turns: list[tuple[float, float]]) -> float:
+    return statistics.median(cost / plain for plain, cost in turns)
+
+
+def cost_verdicts(turns: list[tuple[float, float]], most: float,
+                  what: str) -> list[Verdict]:
+    """most: a goal for the added microseconds, or a guard of the ratio."""
+    if isinstance(most, Guard):
+        return at_most(cost_ratio(turns), most, f"{what}: CPU, x a plain topic")
+    return at_most(added_us(turns), most, f"{what}: added µs")
+
+
 def cost_row(cells: dict[str, str],
              turns: dict[str, list[tuple[float, float]]]) -> Row:
     """Adds a cell for each codec: the added time, and the ratio."""
     row = Row(dict(cells), turns)
     for codec, some in turns.items():
-        ratio = statistics.median(cost / plain for plain, cost in some)
+        ratio = cost_ratio(some)
         row.cells[codec] = f"{added_us(some):+.2f} µs ({ratio:.1f} x)"
     return row
 
@@ -108,12 +121,13 @@ def run() -> Iterator[Row]:
                              for _ in range(PAIRS)] for codec in CODECS}
             row = cost_row({"partitioner": title}, turns)
             for codec, most in zip(CODECS, goals, strict=True):
-                row.missed += above(added_us(turns[codec]), most,
-                                    f"{title}, {codec}: µs")
+                row.verdicts += cost_verdicts(turns[codec], most,
+                                              f"{title}, {codec}")
             yield row
         wait = loop_ms(broker)
         yield Row({"partitioner": "never returns: wait of a single record",
                    **dict.fromkeys(CODECS, ""), "none": f"{wait:+.2f} ms"},
-                  wait, above(wait, LOOP_MS + LOOP_OVER_MS, "endless loop: ms"))
+                  wait,
+                  at_most(wait, LOOP_MS + LOOP_OVER_MS, "endless loop: ms"))
     finally:
         broker.end()

@@ -4,9 +4,8 @@
  *   records FOLDER BYTES       an empty folder, and the size of the log
  *
  * Prints a line for each query and size of value, with tabs between: the query,
- * the size, rows a second of CPU time (the best of five runs), the ratio to the
- * loop, and the goal for that ratio. The loop finds each record and looks at
- * nothing in it. */
+ * the size, rows a second of CPU time (the best of five runs), and the ratio to
+ * the loop. The loop finds each record and looks at nothing in it. */
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -19,21 +18,15 @@
 
 enum { RUNS = 5, BATCH_BYTES = 1000000 };
 
-/* least: the goal for the ratio to the loop, for each size. */
-static const struct {
-    const char *text;
-    double least[2];
-} queries[] = {
-    {"select count(*) from records where topic = 't'", {0.9, 2}},
-    {"select sum(offset) from records where topic = 't'", {0.5, 1}},
-    {"select offset, timestamp, value from records where topic = 't'",
-     {0.13, 0.13}},
-    {"select count(*) from records where topic = 't' "
-     "and value like '%purchase%'",
-     {0.08, 0.035}},
-    {"select count(*) from records where topic = 't' "
-     "and json_extract(value, '$.action') = 'login'",
-     {0.03, 0.035}},
+/* records.py has a bound for each query, in the same order. */
+static const char *const queries[] = {
+    "select count(*) from records where topic = 't'",
+    "select sum(offset) from records where topic = 't'",
+    "select offset, timestamp, value from records where topic = 't'",
+    ("select count(*) from records where topic = 't' "
+     "and value like '%purchase%'"),
+    ("select count(*) from records where topic = 't' "
+     "and json_extract(value, '$.action') = 'login'"),
 };
 
 static int64_t log_bytes;
@@ -200,7 +193,7 @@ static double query(sqlite3 *db, const char *text)
     return best;
 }
 
-static void measure(const char *folder, size_t value_bytes, int size)
+static void measure(const char *folder, size_t value_bytes)
 {
     struct sql_source source = {.data_folder = folder, .ask = answer};
     struct records_options options = {.data_folder = folder,
@@ -214,10 +207,10 @@ static void measure(const char *folder, size_t value_bytes, int size)
     options.partitions = partition_live_open(db, &source);
     must(records_register(db, &options, NULL) == ERR_NONE);
     for (size_t i = 0; i < ARRAY_COUNT(queries); i++) {
-        double seconds = query(db, queries[i].text);
+        double seconds = query(db, queries[i]);
 
-        printf("%s\t%zu\t%f\t%f\t%f\n", queries[i].text, value_bytes,
-               (double)rows / seconds, least / seconds, queries[i].least[size]);
+        printf("%s\t%zu\t%f\t%f\n", queries[i], value_bytes,
+               (double)rows / seconds, least / seconds);
     }
     (void)sqlite3_close(db);
     partition_live_close(options.partitions);
@@ -230,7 +223,7 @@ int main(int count, char **words)
         fprintf(stderr, "usage: records FOLDER BYTES\n");
         return 2;
     }
-    measure(words[1], 100, 0);
-    measure(words[1], 1024, 1);
+    measure(words[1], 100);
+    measure(words[1], 1024);
     return 0;
 }

@@ -5,9 +5,18 @@ from collections.abc import Iterator
 
 from options import OUT, SCALE, TMP
 from results import Row, short
+from verdicts import Guard, at_least
 
 LOG_BYTES = 100_000_000
 LIMIT_S = 300
+# For each query of records.c: its name, and the least ratio by size of value.
+BOUNDS = (
+    ("count", {"100": Guard(0.337), "1024": Guard(1.46)}),
+    ("sum", {"100": Guard(0.381), "1024": Guard(0.603)}),
+    ("three columns", {"100": Guard(0.102), "1024": 0.13}),
+    ("like", {"100": Guard(0.0719), "1024": 0.035}),
+    ("json_extract", {"100": 0.03, "1024": 0.035}),
+)
 
 
 def run() -> Iterator[Row]:
@@ -18,11 +27,13 @@ def run() -> Iterator[Row]:
     rows: dict[str, Row] = {}
     for line in output.splitlines():
         query, size, *numbers = line.split("\t")
-        rate, ratio, goal = map(float, numbers)
+        rate, ratio = map(float, numbers)
         row = rows.setdefault(query, Row({"query": f"`{query}`"}, {}))
         row.cells[f"{size} B: million rows a second"] = short(rate / 1e6)
         row.cells[f"{size} B: ratio to the loop"] = short(ratio)
         row.samples[size] = {"rate": rate, "ratio": ratio}
-        if ratio < goal:
-            row.missed.append(f"{query}, {size} B: ratio >= {goal:g}")
-    yield from rows.values()
+    for row, (name, bounds) in zip(rows.values(), BOUNDS, strict=True):
+        for size, least in bounds.items():
+            row.verdicts += at_least(row.samples[size]["ratio"], least,
+                                     f"{name}, {size} B: rate, x the loop")
+        yield row

@@ -4,7 +4,9 @@ import json
 import statistics
 import sys
 
+import verdicts
 from options import OUT
+from verdicts import Verdict
 
 FILE = OUT / "results.json"
 
@@ -13,7 +15,8 @@ FILE = OUT / "results.json"
 class Row:
     cells: dict[str, str]  # by the heading of their column
     samples: object  # the measured numbers, for the JSON file
-    missed: list[str] = dataclasses.field(default_factory=list)  # goals
+    verdicts: list[Verdict] = dataclasses.field(default_factory=list)
+    note: str = ""
 
 
 def expect(found: object, wanted: object, what: str = "output") -> None:
@@ -21,11 +24,6 @@ def expect(found: object, wanted: object, what: str = "output") -> None:
     if found != wanted:
         raise RuntimeError(
             f"{what}: expected {wanted!r:.80}, got {found!r:.80}")
-
-
-def above(value: float, most: float, what: str) -> list[str]:
-    """For Row.missed."""
-    return [f"{what} <= {most:g}"] if value > most else []
 
 
 def progress(text: str) -> None:
@@ -64,9 +62,16 @@ def save(name: str, result: dict) -> None:
         f"## {name}\n\n{report(result)}" for name, result in cases.items()))
 
 
+def verdicts_of(result: dict) -> list[Verdict]:
+    return [verdict for row in result.get("rows", [])
+            for verdict in row.get("verdicts", [])]
+
+
 def report(result: dict) -> str:
     if "error" in result:
         return f"FAILED: {result['error']}\n"
-    return table([row["cells"] for row in result["rows"]]) + "".join(
-        f"note: misses the goal {goal}\n"
-        for row in result["rows"] for goal in row["missed"])
+    rows = result["rows"]
+    return (table([row["cells"] for row in rows]) + "\n"
+            + verdicts.lines(verdicts_of(result))
+            + "".join(f"* note: {row['note']}\n"
+                      for row in rows if row.get("note")))

@@ -13,7 +13,8 @@ import ask
 import brokers
 import growth
 from options import OUT, PAIRS, SCALE, TMP
-from results import Row, above, expect, progress, spread
+from results import Row, expect, progress, spread
+from verdicts import at_most
 
 DUCKDB = "duckdb==2.0.1"
 RECORDS, COUNTRIES, RATIO_MAX, LIMIT_S = 2_000_000, 20, 3, 600
@@ -105,5 +106,5 @@ def run() -> Iterator[Row]:
                        "CPU seconds": spread([a for a, _ in pairs]),
                        "DuckDB": spread([b for _, b in pairs]),
                        "ratio": spread(ratios)}, pairs,
-                      above(statistics.median(ratios), RATIO_MAX,
-                            f"{title}: ratio"))
+                      at_most(statistics.median(ratios), RATIO_MAX,
+                              f"{title}: ratio"))

@@ -16,7 +16,8 @@ import ask
 import brokers
 import produce
 from options import OUT, PAIRS, SCALE, SHRINK
-from results import Row, above, expect, progress, spread
+from results import Row, expect, progress, spread
+from verdicts import at_least, at_most
 
 CONNECTIONS, READS, ROUNDS = 8, 16_000, 1_000_000
 READS_MIN, REGISTER_MS, CHECK_US, DECODE_US = 5000, 20, 1, 2  # the goals
@@ -102,12 +103,12 @@ class Broker(brokers.Tidemark):
 
 
 def row(title: str, own: list[float], reference: str, other: list[float],
-        most: float = float("inf")) -> Row:
+        most: float | None = None) -> Row:
     ratios = [a / b for a, b in zip(own, other, strict=True)]
     return Row({"figure": title, "measured": spread(own),
                 "reference": reference, "its figure": spread(other),
                 "ratio": spread(ratios)}, [own, other],
-               above(statistics.median(own), most, title))
+               at_most(statistics.median(own), most, title) if most else [])
 
 
 def read_rate(port: int, target: str, field: str = "") -> float:
@@ -139,8 +140,7 @@ def reads(broker: Broker) -> Iterator[Row]:
             own.append(read_rate(broker.registry, "/schemas/ids/1", field))
             other.append(read_rate(broker.health, "/health"))
         result = row(title, own, "`/health`", other)
-        if statistics.median(own) < READS_MIN:
-            result.missed.append(f"{title} >= {READS_MIN}")
+        result.verdicts += at_least(statistics.median(own), READS_MIN, title)
         yield result
 
 

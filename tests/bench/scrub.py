@@ -11,13 +11,14 @@ import ask
 import brokers
 from cases import IDEMPOTENT, load, storing
 from options import PAIRS, SCALE
-from results import Row, above, expect, progress, spread
+from results import Row, expect, progress, spread
+from verdicts import Guard, at_least
 
 SIZE = 1024
 RECORDS = 600_000
 STORED = 100_000
 RATE_MIB = 8  # the default of storage.scan_rate
-COST_MAX_PERCENT = 5
+RATE_RATIO = Guard(0.924)
 
 
 class Broker(brokers.Tidemark):
@@ -71,14 +72,13 @@ def run() -> Iterator[Row]:
     rates, cpu = ([turn[True][name] / turn[False][name] for turn in turns]
                   for name in ("rate", "cpu_ns"))
     scanned = [turn[True]["scanned"] for turn in turns]
-    missed = above(100 * (1 - statistics.median(rates)), COST_MAX_PERCENT,
-                   "percent of the producer's rate that the scan costs")
-    if statistics.median(scanned) < RATE_MIB / 2:
-        missed.append(f"the scan reads at least {RATE_MIB / 2:g} MiB a second")
+    verdicts = at_least(statistics.median(rates), RATE_RATIO, "rate, x no scan")
+    verdicts += at_least(statistics.median(scanned), RATE_MIB / 2,
+                         "MiB a second scanned")
     yield Row({"producer": f"{SIZE} B, idempotent, synced",
                "records a second without the scan":
                    spread([turn[False]["rate"] for turn in turns]),
                "ratio with the scan": spread(rates),
                "ratio of the broker's CPU time": spread(cpu),
                "MiB a second scanned": spread(scanned)},
-              [list(turn.items()) for turn in turns], missed)
+              [list(turn.items()) for turn in turns], verdicts)

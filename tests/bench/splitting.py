@@ -15,8 +15,9 @@ import brokers
 from cases import confluent
 from options import PAIRS, ROOT, SCALE, TMP
 from partitions import Brokers, bursts, java_stream, open_topic, storing
-from results import Row, above, progress, short, spread
+from results import Row, progress, short, spread
 from trios import TidemarkTrio
+from verdicts import Verdict, at_least, at_most
 
 GOAL_PARTITIONS = 100
 GOAL_RATIOS = {1: 0.5, 3: 0.33}  # by the number of brokers
@@ -127,29 +128,28 @@ def measure(broker: Brokers, client: Client, topic: str) -> dict[str, float]:
             "part_ns": figures["cpu_ns"] * count / (after[1] - before[1])}
 
 
-def missed_goals(count: int, client: Client, turns: list[dict],
-                 ratio: float) -> list[str]:
+def judge(count: int, client: Client, turns: list[dict],
+          ratio: float) -> list[Verdict]:
+    def rate(least: float) -> list[Verdict]:
+        return at_least(ratio, least, f"{client.name}: rate, x no plugin")
+
     cpu_ns, part_ns = (statistics.median(turn["split"][name] for turn in turns)
                        for name in ("cpu_ns", "part_ns"))
     if client is CONFLUENT:  # it is only the reference for NAMED
         return []
     if client is NAMED:
-        return ([f"a second >= {GOAL_NAMED_RATIO} x no plugin"]
-                * (ratio < GOAL_NAMED_RATIO))
+        return rate(GOAL_NAMED_RATIO)
     if client is NARROW_JAVA:
-        return ([f"a second >= {GOAL_NARROW_JAVA_RATIO} x no plugin"]
-                * (ratio < GOAL_NARROW_JAVA_RATIO))
+        return rate(GOAL_NARROW_JAVA_RATIO)
     if client is NARROW_LIBRDKAFKA:
-        least = GOAL_NARROW_RATIOS[count]
-        return [f"a second >= {least} x no plugin"] * (ratio < least) + above(
+        return rate(GOAL_NARROW_RATIOS[count]) + at_most(
             statistics.median(turn["split"]["bytes"] / turn["plain"]["bytes"]
                               for turn in turns),
             GOAL_NARROW_BYTES, "bytes, x no plugin")
     if client is not LIBRDKAFKA:
-        return above(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
-    least = GOAL_RATIOS[count]
-    return ([f"a second >= {least} x no plugin"] * (ratio < least)
-            + above(part_ns, GOAL_PART_NS, "CPU ns for a part") * (count == 1))
+        return at_most(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
+    return (rate(GOAL_RATIOS[count])
+            + at_most(part_ns, GOAL_PART_NS, "CPU ns a part") * (count == 1))
 
 
 def make_row(client: Client, count: int, partitions: int) -> Row:
@@ -178,8 +178,7 @@ def make_row(client: Client, count: int, partitions: int) -> Row:
     row.cells["CPU ns a part"] = median("split", "part_ns")
     row.cells["peak MiB"] = short(peak_mb)
     if partitions == GOAL_PARTITIONS or client is WIDE_JAVA:
-        row.missed = missed_goals(count, client, turns,
-                                  statistics.median(ratios))
+        row.verdicts = judge(count, client, turns, statistics.median(ratios))
     return row
 
 

@@ -10,9 +10,10 @@ import ask
 import brokers
 import layout
 import partitions
-from cases import Case, Goal, client, load, python_clients
+from cases import Goal, client, load, python_clients
 from options import PAIRS, SCALE
 from results import Row, expect, progress, spread
+from verdicts import Guard, at_least
 
 SMALL, LARGE = 10, 10_000  # records of a transaction
 SECONDS = 2.0
@@ -50,13 +51,14 @@ def commit(broker: partitions.Brokers, in_java: bool, producers: int,
 
 
 class Commit(partitions.WideCase):
-    def __init__(self, in_java: bool, producers: int) -> None:
+    def __init__(self, in_java: bool, producers: int, **guards: Guard) -> None:
         super().__init__(PRODUCERS_MAX)
         self.in_java, self.producers = in_java, producers
         self.title = ("Java" if in_java else "librdkafka") + (
             ", 1 producer" if producers == 1 else f", {producers} producers")
-        self.goals = (Goal("rate", "kafka", least=1 if in_java else 2),
-                      Goal("cpu_ns", "kafka", most=1 / 3))
+        bounds = {"rate": 1 if in_java else 2, "cpu": 1 / 3, **guards}
+        self.goals = (Goal("rate", "kafka", least=bounds["rate"]),
+                      Goal("cpu_ns", "kafka", most=bounds["cpu"]))
 
     def run(self, broker: partitions.Brokers, scale: float) -> Figures:
         self.prepare(broker)
@@ -70,13 +72,14 @@ class Commit(partitions.WideCase):
                       SECONDS * scale)
 
 
-def cases(prefix: str) -> dict[str, Case]:
-    return {f"{prefix}txn{'_java' * in_java}{producers}":
-            Commit(in_java, producers)
-            for in_java in (True, False) for producers in (PRODUCERS_MAX, 1)}
-
-
-SINGLE_CASES, TRIO_CASES = cases(""), cases("cluster_")
+SINGLE_CASES = {
+    "txn_java16": Commit(True, PRODUCERS_MAX, cpu=Guard(0.404)),
+    "txn_java1": Commit(True, 1, cpu=Guard(0.339)),
+    "txn16": Commit(False, PRODUCERS_MAX, rate=Guard(1.97), cpu=Guard(0.349)),
+    "txn1": Commit(False, 1, rate=Guard(1.38), cpu=Guard(0.358)),
+}
+TRIO_CASES = {f"cluster_{name}": Commit(case.in_java, case.producers)
+              for name, case in SINGLE_CASES.items()}
 
 
 def run_reads() -> Iterator[Row]:
@@ -103,5 +106,5 @@ def run_reads() -> Iterator[Row]:
                    spread([turn["read_committed"]["rate"] for turn in turns]),
                "ratio to `read_uncommitted`": spread(rates),
                "ratio of the broker's CPU time": spread(cpu)}, turns,
-              [f"rate >= {READ_RATIO_MIN} x read_uncommitted"]
-              * (statistics.median(rates) < READ_RATIO_MIN))
+              at_least(statistics.median(rates), READ_RATIO_MIN,
+                       "rate, x read_uncommitted"))

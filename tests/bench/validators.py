@@ -15,7 +15,8 @@ import brokers
 from cases import CLIENT_S
 from options import PAIRS, SCALE
 from plugins import CODECS, SIZE, added_us, cost_row
-from results import Row, above, expect, progress
+from results import Row, expect, progress
+from verdicts import at_most
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "plugins"
 RECORDS = 50_000
@@ -135,6 +136,6 @@ def run() -> Iterator[Row]:
             if (topic, percent) == ("schema", 0):
                 ratio = schema_ratio([turns[codec, 0] for codec in CODECS])
                 progress(f"json-schema adds {ratio:.1f} times a field's time")
-                row.missed += above(ratio, SCHEMA_RATIO,
-                                    "json-schema over one JSON field: ratio")
+                row.verdicts += at_most(ratio, SCHEMA_RATIO,
+                                        "json-schema: time, x one JSON field")
             yield row

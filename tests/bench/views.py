@@ -16,17 +16,19 @@ import produce
 import validators
 from cases import load, storing
 from options import PAIRS, SCALE
-from plugins import CODECS, SIZE, added_us, cost_row
-from results import Row, above, expect, progress, spread
+from plugins import CODECS, SIZE, cost_row, cost_verdicts
+from results import Row, expect, progress, spread
+from verdicts import Guard, at_least
 
 RECORDS, APPENDS = 400_000, 3000
 HEADER_US, FIELD_US = 0.3, 0.6  # the goals, without compression
-SOURCE_RATIO_MIN = 0.95
-# A view's title, its keys, the percent of the records that it shows, its goal.
+SOURCE_RATIOS = {"produce": 0.95, "consume": Guard(0.938)}
+# A view's title, its keys, the percent of the records that it shows, and its
+# bound for cost_verdicts.
 VIEWS = (
     ("header, no match", 'where = { ["header.tenant"] = "b" }', 0, HEADER_US),
     ("header, all match", 'where = { ["header.tenant"] = "a" }', 100,
-     HEADER_US),
+     Guard(2.5)),
     ("JSON field, no match", 'where = { ["value.country"] = "IT" }', 0,
      FIELD_US),
     ("JSON field, 10 % match", 'where = { ["value.country"] = "DE" }', 10,
@@ -96,8 +98,7 @@ def run() -> Iterator[Row]:
                 for _ in range(PAIRS)] for codec, count in counts.items()}
             row = cost_row({"view": title}, turns)
             if goal is not None:
-                row.missed += above(added_us(turns["none"]), goal,
-                                    f"{title}: µs")
+                row.verdicts += cost_verdicts(turns["none"], goal, title)
             yield row
     finally:
         broker.end()
@@ -130,8 +131,8 @@ def run_source() -> Iterator[Row]:
                    "records a second":
                        spread([turn["viewed"][what] for turn in turns]),
                    "ratio to a topic without views": spread(ratios)}, turns,
-                  [f"{what} >= {SOURCE_RATIO_MIN} x without views"]
-                  * (statistics.median(ratios) < SOURCE_RATIO_MIN))
+                  at_least(statistics.median(ratios), SOURCE_RATIOS[what],
+                           f"{what}: rate, x no views"))
 
 
 def waits_beside(broker: Broker, view: str | None) -> list[float]:

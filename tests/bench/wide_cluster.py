@@ -13,8 +13,9 @@ import ask
 import layout
 from options import SHRINK
 from partitions import write_to_all
-from results import Row, above, expect, progress, short
+from results import Row, expect, progress, short
 from trios import NODES, TidemarkTrio
+from verdicts import Verdict, at_most
 
 SIZES = (1000 // SHRINK, 10_000 // SHRINK)
 RATIO_MAX = 15
@@ -73,8 +74,8 @@ def start(trio: TidemarkTrio) -> None:
     layout.wait_ready(trio.port, trio.topic)
 
 
-def measure(size: int) -> tuple[dict[str, Step], list[str]]:
-    """Returns the steps, and the goals that they missed besides times."""
+def measure(size: int) -> tuple[dict[str, Step], list[Verdict]]:
+    """Returns the steps, and the verdict on whether the stop was complete."""
     progress(f"{size:,} partitions")
     with contextlib.closing(TidemarkTrio()) as trio:
         trio.prepare()
@@ -88,18 +89,20 @@ def measure(size: int) -> tuple[dict[str, Step], list[str]]:
         # The retry of a write without a producer id may store it twice.
         expect(stored >= 2 * size, True, "whether all records are stored")
         steps["an orderly stop of all brokers"] = timed(lambda: stop(trio))
-        missed = [f"a complete stop with {size:,} partitions: {line}"
-                  for line in incomplete_stops(trio)]
+        incomplete = list(incomplete_stops(trio))
+        for line in incomplete:
+            progress(line)
         steps["a start, until all replicas are in sync"] = timed(
             lambda: start(trio))
         expect(layout.record_count(trio.port, trio.topic), stored,
                "records after the start")
-    return steps, missed
+    return steps, at_most(len(incomplete), 0,
+                          f"incomplete stops with {size:,} partitions")
 
 
 def run() -> Iterator[Row]:
-    (usual, missed), (large, missed_too) = map(measure, SIZES)
-    missed += missed_too
+    (usual, stops), (large, large_stops) = map(measure, SIZES)
+    stops += large_stops
     for title in usual:
         steps = usual[title], large[title]
         ratio = steps[1].seconds / steps[0].seconds
@@ -107,12 +110,12 @@ def run() -> Iterator[Row]:
             f"{size:,} partitions, seconds": short(step.seconds)
             for size, step in zip(SIZES, steps, strict=True)},
             "ratio": short(ratio)}, list(map(dataclasses.asdict, steps)),
-            missed + above(ratio, RATIO_MAX, f"{title}: ratio"))
-        missed = []
+            stops + at_most(ratio, RATIO_MAX, f"{title}: ratio"))
+        stops = []
         for what, counts in (
                 ("controller elections", [s.terms for s in steps]),
                 ("leader changes", [s.leader_changes for s in steps])):
             row.cells[what] = "" if None in counts else f"{sum(counts):,}"
-            row.missed += above(sum(filter(None, counts)), 0,
-                                f"{title}: {what}")
+            if None not in counts:
+                row.verdicts += at_most(sum(counts), 0, f"{title}: {what}")
         yield row

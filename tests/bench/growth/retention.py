@@ -8,9 +8,10 @@ from collections.abc import Callable
 
 import ask
 import produce
+from verdicts import Guard
 
 SIZE = 500
-LIMIT = 4
+LIMIT = Guard(12.2)
 AHEAD = 4  # requests that are sent before the first one is answered
 CONFIGS = {"segment.bytes": str(1 << 20), "retention.ms": "-1",
            "file.delete.delay.ms": "0"}

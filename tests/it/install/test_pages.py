@@ -7,6 +7,7 @@ import runpy
 import shlex
 import subprocess
 import textwrap
+import types
 
 import pytest
 
@@ -154,6 +155,35 @@ def test_the_main_figures_are_those_of_the_full_tables():
     measured_again = [re.sub(r"(\| SIGSTOP to .*?, ms \| )\S+", r"\g<1>77",
                              text) for text in pages]
     assert "lost machine | 77 ms |" in rewrite(measured_again)[0]
+
+
+def test_a_benchmark_tells_guards_from_goals():
+    bench = types.SimpleNamespace(
+        **runpy.run_path(ROOT / "tests/bench/verdicts.py"))
+    cost, rate = bench.Guard(2), bench.Guard(0.7)
+    cases = {
+        "met": bench.at_most(2, 2, "cost") + bench.at_least(1, 1, "rate"),
+        "missed": (bench.at_most(2.1, 2, "cost")
+                   + bench.at_least(0.9, 1, "rate")),
+        "noisy": (bench.at_most(2.7, cost, "cost")
+                  + bench.at_least(0.51, rate, "rate")),
+        "worse": (bench.at_most(2.9, cost, "cost")
+                  + bench.at_least(0.49, rate, "rate"))}
+    assert bench.lines(cases["noisy"] + cases["worse"]).splitlines() == [
+        "* guard holds: cost <= 2.8 (measured: 2.7)",
+        "* guard holds: rate >= 0.5 (measured: 0.51)",
+        "* REGRESSION: cost <= 2.8 (measured: 2.9)",
+        "* REGRESSION: rate >= 0.5 (measured: 0.49)"]
+    assert bench.summary(cases).splitlines() == [
+        "goal met: 2", "guard holds: 2", "GOAL MISSED: 2 (in missed)",
+        "REGRESSION: 2 (in worse)"]
+
+    before = page("tests/bench/FIGURES.md")
+    after = bench.rewrite(before, cases)
+    assert "| REGRESSION | `worse` | cost <= 2.8 |" in after
+    assert "| guard holds | `noisy` | rate >= 0.5 |" in after
+    assert bench.rewrite(after, dict.fromkeys(cases, cases["met"])) == before
+    assert f"for noise is a factor of {bench.ALLOWANCE}." in before
 
 
 def test_the_secure_listeners_are_valid(tmp_path):
