@@ -16,7 +16,7 @@
 
 #include "base/must.h"
 
-enum { BLOCK_BYTES_MIN = 64, STR_BYTES_MAX = 32767 };
+enum { BLOCK_BYTES_MIN = 64, WRITTEN_STR_BYTES_MAX = 32767 };
 
 void writer_init(struct writer *w, struct arena *arena, size_t bytes)
 {
@@ -84,7 +84,7 @@ void writer_str(struct writer *w, bool flex, bool nullable, struct str s)
 {
     bool is_null = s.ptr == NULL && nullable;
 
-    if (s.len > STR_BYTES_MAX) {
+    if (s.len > WRITTEN_STR_BYTES_MAX) {
         w->failed = true;
         s.len = 0;
     }

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-static int clocks_compare(const void *a, const void *b)
+static int clocks_compare_readings(const void *a, const void *b)
 {
     int64_t left = ((const struct clock_reading *)a)->wall_ms;
     int64_t right = ((const struct clock_reading *)b)->wall_ms;
@@ -20,7 +20,7 @@ struct clocks_verdict clocks_judge(struct clock_reading *readings, size_t count,
     const struct clock_reading *farther;
     int64_t skew_ms;
 
-    qsort(readings, count, sizeof(*readings), clocks_compare);
+    qsort(readings, count, sizeof(*readings), clocks_compare_readings);
     farther = own_ms > early->wall_ms ? early : late;
     skew_ms = own_ms - farther->wall_ms;
     return (struct clocks_verdict){

@@ -128,9 +128,10 @@ static void plan_warn_of_rename(const struct plan_work *work,
 }
 
 /* An older controller would accept tm.forward, and each call would fail. */
-static enum err plan_check_level(const struct state *state,
-                                 const struct settings_lineup *processor,
-                                 struct why *why)
+static enum err
+plan_check_forward_level(const struct state *state,
+                         const struct settings_lineup *processor,
+                         struct why *why)
 {
     const struct attachment_spec *spec;
     const char *reason;
@@ -197,7 +198,7 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     if (!work->input->is_for_broker &&
         (state_allows_pipelines(state, &why) ||
          state_allows_sources(state, pipeline, &why) ||
-         plan_check_level(state, wanted->processor, &why) ||
+         plan_check_forward_level(state, wanted->processor, &why) ||
          pipeline_check(&work->graph, pipeline, &why) ||
          (now == NULL && plan_check_mirrors(work, pipeline, &why)) ||
          state_check_moved_pipeline(state, pipeline, &why))) {

@@ -12,8 +12,8 @@
 
 enum { PLAN_DIGEST_SHOWN = 8 }; /* characters */
 
-static void plan_append(struct arena *arena, struct str *text, const char *name,
-                        struct str from, struct str to)
+static void plan_append_change(struct arena *arena, struct str *text,
+                               const char *name, struct str from, struct str to)
 {
     *text = arena_printf(arena, "%.*s%s%s %.*s -> %.*s", STR_ARG(*text),
                          text->len > 0 ? ", " : "", name, STR_ARG(from),
@@ -59,10 +59,10 @@ static void plan_append_option(struct arena *arena, struct str *text,
 
     if (MAX(to->text.len, from == NULL ? 0 : from->text.len) <=
         PLAN_OPTION_SHOWN) {
-        plan_append(arena, text, name,
-                    from == NULL ? STR_LIT("not set")
-                                 : plan_option_text(arena, from),
-                    plan_option_text(arena, to));
+        plan_append_change(arena, text, name,
+                           from == NULL ? STR_LIT("not set")
+                                        : plan_option_text(arena, from),
+                           plan_option_text(arena, to));
         return;
     }
     diff_json(&diff, STR_LIT(""), from, to);
@@ -94,7 +94,8 @@ static void plan_options_text(struct arena *arena,
             continue;
         }
         if (plan_option_is_secret(pair, key.text)) {
-            plan_append(arena, text, name, STR_LIT("***"), STR_LIT("***"));
+            plan_append_change(arena, text, name, STR_LIT("***"),
+                               STR_LIT("***"));
         } else {
             plan_append_option(arena, text, name, was_there ? &from : NULL,
                                &to);
@@ -103,8 +104,8 @@ static void plan_options_text(struct arena *arena,
     scan = (struct jsonscan){.at = before.ptr, .end = before.ptr + before.len};
     while (jsonscan_next(&scan, &key, &from)) {
         if (!plan_option_find(after, key.text, &to)) {
-            plan_append(arena, text, value_escape(arena, key.text).ptr,
-                        STR_LIT("set"), STR_LIT("not set"));
+            plan_append_change(arena, text, value_escape(arena, key.text).ptr,
+                               STR_LIT("set"), STR_LIT("not set"));
         }
     }
 }
@@ -153,8 +154,9 @@ static void plan_words_text(struct arena *arena,
         struct str to = attachment_spec_get(&wanted->spec, at);
 
         if (!str_eq(from, to)) {
-            plan_append(arena, text, at->name, plan_setting_text(arena, from),
-                        plan_setting_text(arena, to));
+            plan_append_change(arena, text, at->name,
+                               plan_setting_text(arena, from),
+                               plan_setting_text(arena, to));
         }
     }
 }

@@ -22,7 +22,7 @@ struct list_row {
     const char *kafka; /* "": none */
 };
 
-struct list {
+struct listing {
     FILE *out;
     struct arena arena;
     bool is_markdown;
@@ -67,7 +67,7 @@ static const char list_page[] =
     "`remote.log.copy.disable` and\n`remote.log.delete.on.disable` must be "   \
     "false."
 
-static struct list_row *list_add(struct list *list)
+static struct list_row *list_add(struct listing *list)
 {
     must(list->count < LIST_ROWS_MAX);
     list->rows[list->count] = (struct list_row){.initial = "", .kafka = ""};
@@ -75,7 +75,7 @@ static struct list_row *list_add(struct list *list)
 }
 
 /* Words as config.lua has them: "loopback", true. */
-static const char *list_word(struct list *list, const char *word)
+static const char *list_word(struct listing *list, const char *word)
 {
     bool is_flag = strcmp(word, "true") == 0 || strcmp(word, "false") == 0;
 
@@ -83,7 +83,7 @@ static const char *list_word(struct list *list, const char *word)
 }
 
 /* Adds a word to a list such as: "a", "b", true. */
-static const char *list_join(struct list *list, const char *words,
+static const char *list_join(struct listing *list, const char *words,
                              const char *word)
 {
     return arena_printf(&list->arena, "%s%s%s", words,
@@ -91,7 +91,8 @@ static const char *list_join(struct list *list, const char *words,
         .ptr;
 }
 
-static const char *list_values(struct list *list, const struct setting *setting)
+static const char *list_values(struct listing *list,
+                               const struct setting *setting)
 {
     static const char *const kinds[] = {
         [SETTING_INT] = "number",
@@ -142,7 +143,7 @@ static bool list_ends_with(const char *text, const char *end)
 }
 
 /* Fills in the default and the values of a topic config. */
-static void list_describe_config(struct list *list, struct list_row *row,
+static void list_describe_config(struct listing *list, struct list_row *row,
                                  const struct topic_config *config)
 {
     struct topic_settings settings;
@@ -218,7 +219,7 @@ static const char *list_config_example(const struct topic_config *config)
 }
 
 /* A value as config.lua has it: numbers and flags without quotes. */
-static const char *list_value(struct list *list, const char *value)
+static const char *list_value(struct listing *list, const char *value)
 {
     if (value[0] != '\0' && value[strspn(value, "0123456789.")] == '\0') {
         return value;
@@ -227,7 +228,7 @@ static const char *list_value(struct list *list, const char *value)
 }
 
 /* "a.b" as a = { b = value }. */
-static const char *list_assign(struct list *list, const char *path,
+static const char *list_assign(struct listing *list, const char *path,
                                const char *value)
 {
     const char *dot = strchr(path, '.');
@@ -239,8 +240,8 @@ static const char *list_assign(struct list *list, const char *path,
                      .ptr;
 }
 
-static void list_add_setting(struct list *list, const struct setting *setting,
-                             const char *prefix)
+static void list_add_setting(struct listing *list,
+                             const struct setting *setting, const char *prefix)
 {
     struct list_row *row = list_add(list);
     bool is_lua =
@@ -276,7 +277,7 @@ static void list_add_setting(struct list *list, const struct setting *setting,
 
 /* Writes text in lines that begin at column indent, where the cursor is; each
  * '\n' in it begins one, too. */
-static void list_wrap(const struct list *list, const char *text, int indent)
+static void list_wrap(const struct listing *list, const char *text, int indent)
 {
     int room = MAX(list->columns - indent, LIST_MEANING_COLUMNS_MIN);
     int at = 0;
@@ -298,7 +299,7 @@ static void list_wrap(const struct list *list, const char *text, int indent)
     }
 }
 
-static void list_print_terminal(struct list *list, const char *title)
+static void list_print_terminal(struct listing *list, const char *title)
 {
     int name = 0;
     int initial = (int)strlen("DEFAULT");
@@ -339,7 +340,7 @@ static void list_print_values(FILE *out, const struct list_row *row)
     }
 }
 
-static void list_print_markdown(const struct list *list, const char *title,
+static void list_print_markdown(const struct listing *list, const char *title,
                                 const char *intro)
 {
     bool has_kafka = false;
@@ -369,7 +370,7 @@ static void list_print_markdown(const struct list *list, const char *title,
 }
 
 /* Prints the rows so far as a section and begins the next one. */
-static void list_end(struct list *list, const char *title, const char *intro)
+static void list_end(struct listing *list, const char *title, const char *intro)
 {
     if (list->is_markdown) {
         list_print_markdown(list, title, intro);
@@ -379,7 +380,7 @@ static void list_end(struct list *list, const char *title, const char *intro)
     list->count = 0;
 }
 
-static void list_topic_configs(struct list *list)
+static void list_topic_configs(struct listing *list)
 {
     for (size_t i = 0; i < topic_config_count(); i++) {
         const struct topic_config *config = topic_config_at(i);
@@ -415,7 +416,7 @@ static void list_topic_configs(struct list *list)
 }
 
 /* Whose records stay: a table, checked in settings_plugin.c. */
-static void list_add_keep(struct list *list)
+static void list_add_keep(struct listing *list)
 {
     struct list_row *row = list_add(list);
 
@@ -428,7 +429,7 @@ static void list_add_keep(struct list *list)
 }
 
 /* Who sees fewer partitions: a table, checked in settings_narrow.c. */
-static void list_add_narrow(struct list *list)
+static void list_add_narrow(struct listing *list)
 {
     static const struct list_row rows[] = {
         {.name = "narrow.client_ids",
@@ -469,7 +470,7 @@ static void list_add_narrow(struct list *list)
     }
 }
 
-static void list_fields(struct list *list, const struct setting *fields,
+static void list_fields(struct listing *list, const struct setting *fields,
                         size_t count, const char *title, const char *intro)
 {
     for (size_t i = 0; i < count; i++) {
@@ -478,7 +479,7 @@ static void list_fields(struct list *list, const struct setting *fields,
     list_end(list, title, intro);
 }
 
-static void list_security(struct list *list)
+static void list_security(struct listing *list)
 {
     list_fields(list, settings_of_user, USER_FIELDS, "Users",
                 "In the table of each of `security.users`. [The config "
@@ -492,7 +493,7 @@ static void list_security(struct list *list)
                 "`client_id` or both, and at least one rate.");
 }
 
-static void list_lineups(struct list *list)
+static void list_lineups(struct listing *list)
 {
     for (size_t i = 0; i < SERIALIZER_FIELDS; i++) {
         list_add_setting(list, &settings_of_serializer[i], "");
@@ -530,7 +531,7 @@ static void list_lineups(struct list *list)
 
 void settings_list(FILE *out, bool is_markdown, int columns)
 {
-    struct list *list = MEM_NEW(struct list);
+    struct listing *list = MEM_NEW(struct listing);
 
     list->out = out;
     list->is_markdown = is_markdown;

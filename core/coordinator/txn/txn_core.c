@@ -34,8 +34,8 @@ void txn_core_fini(struct txn_core *core)
     heap_fini(&core->deadlines);
 }
 
-static const struct transaction *txn_stored(const struct txn_core *core,
-                                            struct str id)
+static const struct transaction *txn_find_stored(const struct txn_core *core,
+                                                 struct str id)
 {
     return transactions_find(&core->state->transactions, id);
 }
@@ -43,7 +43,7 @@ static const struct transaction *txn_stored(const struct txn_core *core,
 static struct txn_head txn_stored_head(const struct txn_core *core,
                                        struct str id)
 {
-    const struct transaction *stored = txn_stored(core, id);
+    const struct transaction *stored = txn_find_stored(core, id);
 
     return stored == NULL ? txn_head_none() : stored->head;
 }
@@ -123,7 +123,7 @@ static void txn_live_ask_leaders(struct txn_core *core, struct txn_live *live)
  * that is decided. */
 static void txn_live_follow(struct txn_core *core, struct txn_live *live)
 {
-    const struct transaction *stored = txn_stored(core, live->id);
+    const struct transaction *stored = txn_find_stored(core, live->id);
     struct txn_head head = stored == NULL ? txn_head_none() : stored->head;
 
     if (head.state == TXN_ONGOING && live->open_serial != head.serial) {

@@ -6,7 +6,7 @@
 
 static const struct txn_verdict txn_wait = {.action = TXN_WAIT};
 
-static struct txn_verdict txn_answer(enum err err)
+static struct txn_verdict txn_verdict_answer(enum err err)
 {
     return (struct txn_verdict){.action = TXN_ANSWER, .err = err};
 }
@@ -24,8 +24,9 @@ struct txn_step txn_rules_step(const struct txn_head *head,
                              .bump = bump};
 }
 
-static struct txn_verdict txn_store(const struct txn_head *head,
-                                    enum txn_step_kind kind, enum txn_bump bump)
+static struct txn_verdict txn_verdict_store(const struct txn_head *head,
+                                            enum txn_step_kind kind,
+                                            enum txn_bump bump)
 {
     return (struct txn_verdict){.action = TXN_STORE,
                                 .step = txn_rules_step(head, kind, bump)};
@@ -65,7 +66,7 @@ static struct txn_verdict txn_judge_init(const struct txn_head *head,
         bump = TXN_BUMP_NONE;
     } else if (head->producer.id >= 0 && request->producer.id >= 0) {
         if (!txn_producer_eq(head->producer, request->producer)) {
-            return txn_answer(ERR_PRODUCER_FENCED);
+            return txn_verdict_answer(ERR_PRODUCER_FENCED);
         }
         bump = TXN_BUMP_RAISE;
     }
@@ -73,11 +74,11 @@ static struct txn_verdict txn_judge_init(const struct txn_head *head,
         return txn_wait;
     }
     if (head->state == TXN_ONGOING) {
-        verdict = txn_store(head, TXN_STEP_DECIDE, bump);
+        verdict = txn_verdict_store(head, TXN_STEP_DECIDE, bump);
         verdict.action = TXN_STORE_WAIT;
         return verdict;
     }
-    verdict = txn_store(head, TXN_STEP_INIT, bump);
+    verdict = txn_verdict_store(head, TXN_STEP_INIT, bump);
     verdict.step.timeout_ms = request->timeout_ms;
     return verdict;
 }
@@ -86,14 +87,14 @@ static struct txn_verdict txn_judge_offsets(const struct txn_head *head,
                                             const struct txn_request *request)
 {
     if (head->state != TXN_ONGOING && !request->is_v2) {
-        return txn_answer(ERR_INVALID_TXN_STATE);
+        return txn_verdict_answer(ERR_INVALID_TXN_STATE);
     }
     if (request->group_err != ERR_NONE || request->offsets->topics_count == 0) {
-        return txn_answer(request->group_err);
+        return txn_verdict_answer(request->group_err);
     }
     return txn_state_is_ending(head->state)
                ? txn_wait
-               : txn_store(head, TXN_STEP_OFFSETS, TXN_BUMP_NONE);
+               : txn_verdict_store(head, TXN_STEP_OFFSETS, TXN_BUMP_NONE);
 }
 
 /* A decision is final once it is stored, so a repeated EndTxn need not wait for
@@ -104,10 +105,10 @@ static struct txn_verdict txn_judge_ended(const struct txn_head *head,
     bool was_commit =
         head->state == TXN_PREPARE_COMMIT || head->state == TXN_COMPLETE_COMMIT;
 
-    return txn_answer(head->state != TXN_EMPTY &&
-                              was_commit == request->is_commit
-                          ? ERR_NONE
-                          : ERR_INVALID_TXN_STATE);
+    return txn_verdict_answer(head->state != TXN_EMPTY &&
+                                      was_commit == request->is_commit
+                                  ? ERR_NONE
+                                  : ERR_INVALID_TXN_STATE);
 }
 
 /* A client of KIP-890 has not heard of its new epoch. If it commits what is
@@ -119,7 +120,7 @@ static struct txn_verdict txn_judge_repeat(const struct txn_head *head,
     struct txn_verdict verdict = txn_judge_ended(head, request);
 
     return verdict.err != ERR_NONE && request->is_commit
-               ? txn_answer(ERR_PRODUCER_FENCED)
+               ? txn_verdict_answer(ERR_PRODUCER_FENCED)
                : verdict;
 }
 
@@ -135,14 +136,14 @@ static struct txn_verdict txn_judge_end(const struct txn_head *head,
         /* A client of KIP-890 aborts when it cannot know whether its
          * transaction has opened; the new epoch stops its late batches. */
         if (request->is_commit) {
-            return txn_answer(ERR_INVALID_TXN_STATE);
+            return txn_verdict_answer(ERR_INVALID_TXN_STATE);
         }
         if (txn_state_is_ending(head->state)) {
             return txn_wait;
         }
     }
-    verdict = txn_store(head, TXN_STEP_DECIDE,
-                        request->is_v2 ? TXN_BUMP_RAISE : TXN_BUMP_NONE);
+    verdict = txn_verdict_store(
+        head, TXN_STEP_DECIDE, request->is_v2 ? TXN_BUMP_RAISE : TXN_BUMP_NONE);
     verdict.step.is_commit = request->is_commit;
     return verdict;
 }
@@ -151,11 +152,11 @@ static struct txn_verdict txn_judge_abort(const struct txn_head *head,
                                           int64_t serial)
 {
     if (head->producer.id < 0) {
-        return txn_answer(ERR_TRANSACTIONAL_ID_NOT_FOUND);
+        return txn_verdict_answer(ERR_TRANSACTIONAL_ID_NOT_FOUND);
     }
     return head->state == TXN_ONGOING && (serial == 0 || serial == head->serial)
-               ? txn_store(head, TXN_STEP_DECIDE, TXN_BUMP_RAISE)
-               : txn_answer(ERR_INVALID_TXN_STATE);
+               ? txn_verdict_store(head, TXN_STEP_DECIDE, TXN_BUMP_RAISE)
+               : txn_verdict_answer(ERR_INVALID_TXN_STATE);
 }
 
 /* The request comes from the id's current producer. */
@@ -168,13 +169,13 @@ static struct txn_verdict txn_judge_current(const struct txn_head *head,
     case TXN_ADD:
         return txn_state_is_ending(head->state)
                    ? txn_wait
-                   : txn_store(head, TXN_STEP_JOIN, TXN_BUMP_NONE);
+                   : txn_verdict_store(head, TXN_STEP_JOIN, TXN_BUMP_NONE);
     case TXN_VERIFY:
-        return txn_answer(is_open ? ERR_NONE : ERR_INVALID_TXN_STATE);
+        return txn_verdict_answer(is_open ? ERR_NONE : ERR_INVALID_TXN_STATE);
     case TXN_ADD_HOME:
         return is_open && head->serial == request->serial
-                   ? txn_store(head, TXN_STEP_JOIN, TXN_BUMP_NONE)
-                   : txn_answer(ERR_INVALID_TXN_STATE);
+                   ? txn_verdict_store(head, TXN_STEP_JOIN, TXN_BUMP_NONE)
+                   : txn_verdict_answer(ERR_INVALID_TXN_STATE);
     case TXN_OFFSETS:
         return txn_judge_offsets(head, request);
     case TXN_END:
@@ -202,5 +203,6 @@ struct txn_verdict txn_rules_judge(const struct txn_head *head,
         return txn_judge_repeat(head, request);
     }
     err = txn_check_producer(head, request);
-    return err != ERR_NONE ? txn_answer(err) : txn_judge_current(head, request);
+    return err != ERR_NONE ? txn_verdict_answer(err)
+                           : txn_judge_current(head, request);
 }

@@ -15,13 +15,13 @@ enum { CLUSTER_TIME_JITTER_MS = 500 };
 /* The majority's time minus the monotonic time; 0: none. It moves to shared
  * memory when the first child starts. */
 static _Atomic int64_t unshared_offset_ms;
-static _Atomic int64_t *_Atomic offset_ms = &unshared_offset_ms;
+static _Atomic int64_t *_Atomic current_offset_ms = &unshared_offset_ms;
 static int shared_fd = -1;
 static bool is_disputed;
 
 int64_t cluster_time_correct(int64_t wall_ms)
 {
-    int64_t distance_ms = *offset_ms;
+    int64_t distance_ms = *current_offset_ms;
     int64_t agreed_ms =
         distance_ms == 0 ? wall_ms : distance_ms + clock_now_us() / 1000;
 
@@ -55,8 +55,8 @@ void cluster_time_set(int64_t wall_ms)
     int64_t distance_ms = wall_ms == 0 ? 0 : wall_ms - clock_now_us() / 1000;
 
     is_disputed = false;
-    if (llabs(distance_ms - *offset_ms) > CLUSTER_TIME_JITTER_MS) {
-        *offset_ms = distance_ms;
+    if (llabs(distance_ms - *current_offset_ms) > CLUSTER_TIME_JITTER_MS) {
+        *current_offset_ms = distance_ms;
     }
 }
 
@@ -67,7 +67,7 @@ void cluster_time_dispute(void)
 
 bool cluster_time_is_unknown(void)
 {
-    return is_disputed && *offset_ms == 0;
+    return is_disputed && *current_offset_ms == 0;
 }
 
 int cluster_time_share(void)
@@ -91,7 +91,7 @@ int cluster_time_share(void)
         return -1;
     }
     *shared = unshared_offset_ms;
-    offset_ms = shared;
+    current_offset_ms = shared;
     shared_fd = fd;
     return fd;
 }
@@ -102,6 +102,6 @@ void cluster_time_follow(int fd)
         mmap(NULL, sizeof(*shared), PROT_READ, MAP_SHARED, fd, 0);
 
     must(shared != MAP_FAILED);
-    offset_ms = shared;
+    current_offset_ms = shared;
     close(fd);
 }

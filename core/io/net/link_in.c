@@ -10,7 +10,8 @@
 
 enum {
     SCRATCH_BYTES = 16 << 10,
-    TURN_BYTES = 4 << 20, /* then the other sockets of the loop have a turn */
+    READ_TURN_BYTES =
+        4 << 20, /* then the other sockets of the loop have a turn */
 };
 
 static bool link_in_allows(const struct link *link, struct link_header header)
@@ -126,7 +127,7 @@ void link_in_read(struct link *link)
         }
         /* Any other size most likely emptied the socket; the poll knows. */
         total += bytes;
-        has_more = (bytes == sizeof(scratch) && total < TURN_BYTES) ||
+        has_more = (bytes == sizeof(scratch) && total < READ_TURN_BYTES) ||
                    link_tls_has_input(link);
     }
 }

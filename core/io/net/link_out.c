@@ -16,8 +16,8 @@
 #include <sys/sendfile.h>
 
 enum {
-    IOV_COUNT = 256,
-    SENDFILE_BYTES_MAX = 1 << 20,
+    LINK_IOV_COUNT = 256,
+    LINK_SENDFILE_BYTES_MAX = 1 << 20,
     SMALL_RANGE_BYTES = 16 << 10,
     COPIED_BYTES = 128 << 10, /* of small ranges, for one call */
 };
@@ -270,7 +270,7 @@ size_t link_queued_bytes(const struct link *link)
 static ssize_t out_send_range(struct link *link, const struct part *range)
 {
     off_t position = (off_t)range->position;
-    uint32_t bytes = MIN(range->bytes, (uint32_t)SENDFILE_BYTES_MAX);
+    uint32_t bytes = MIN(range->bytes, (uint32_t)LINK_SENDFILE_BYTES_MAX);
     ssize_t sent;
 
     if (!cached_has(range->fd, range->position, bytes)) {
@@ -291,7 +291,7 @@ static ssize_t out_send_once(struct link *link)
 {
     struct out_cursor cursor = out_cursor(link);
     uint8_t copied[COPIED_BYTES];
-    struct iovec iov[IOV_COUNT];
+    struct iovec iov[LINK_IOV_COUNT];
     struct msghdr message = {.msg_iov = iov};
     struct part piece = {0};
     size_t used = 0;
@@ -303,7 +303,7 @@ static ssize_t out_send_once(struct link *link)
         return send(link->fd, loaded.ptr, loaded.len, MSG_NOSIGNAL);
     }
     while ((has_more = out_next(&cursor, &piece)) &&
-           message.msg_iovlen < IOV_COUNT) {
+           message.msg_iovlen < LINK_IOV_COUNT) {
         if (piece.ptr == NULL) {
             if (piece.bytes > SMALL_RANGE_BYTES ||
                 piece.bytes > sizeof(copied) - used ||

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 enum {
-    ACCEPTS_A_TURN = 16,
+    LINK_ACCEPTS_A_TURN = 16,
     PAUSE_MS = 100,
     TLS_HANDSHAKE_RECORD = 22, /* the first byte of a TLS client, RFC 8446 */
 };
@@ -82,7 +82,7 @@ static void link_port_poll(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
-    for (int i = 0; i < ACCEPTS_A_TURN; i++) {
+    for (int i = 0; i < LINK_ACCEPTS_A_TURN; i++) {
         struct sockaddr_storage from = {0};
         socklen_t bytes = sizeof(from);
         int fd = accept4(port->fd, (struct sockaddr *)&from, &bytes,

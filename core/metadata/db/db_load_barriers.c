@@ -5,17 +5,17 @@
 #include "base/jsonscan.h"
 
 enum {
-    COLUMN_TOPIC,
-    COLUMN_PHASE,
-    COLUMN_SINCE,
-    COLUMN_PROBLEM,
-    COLUMN_ENDS,
-    COLUMN_FIRST_ENDS,
-    COLUMN_TRIES,
-    COLUMN_WAIT_MS,
-    COLUMN_CHANGE,
-    COLUMN_LOG_INDEX,
-    COLUMN_EPOCHS,
+    BARRIER_COLUMN_TOPIC,
+    BARRIER_COLUMN_PHASE,
+    BARRIER_COLUMN_SINCE,
+    BARRIER_COLUMN_PROBLEM,
+    BARRIER_COLUMN_ENDS,
+    BARRIER_COLUMN_FIRST_ENDS,
+    BARRIER_COLUMN_TRIES,
+    BARRIER_COLUMN_WAIT_MS,
+    BARRIER_COLUMN_CHANGE,
+    BARRIER_COLUMN_LOG_INDEX,
+    BARRIER_COLUMN_EPOCHS,
 };
 
 /* Reads "[1,2]". The digest finds any other text. */
@@ -60,23 +60,24 @@ static bool db_read_readers(struct db_loader *loader, struct str topic,
 enum err db_load_barrier(struct db_loader *loader, sqlite3_stmt *row)
 {
     struct topics *topics = &loader->state->topics;
-    struct str name = db_text(row, COLUMN_TOPIC);
+    struct str name = db_text(row, BARRIER_COLUMN_TOPIC);
     const struct topic *topic = topics_find(topics, name);
     struct order_barrier barrier = {
-        .since_ms = sqlite3_column_int64(row, COLUMN_SINCE),
-        .problem = db_text(row, COLUMN_PROBLEM),
-        .ends = db_read_ends(&loader->arena, db_text(row, COLUMN_ENDS)),
-        .first_ends =
-            db_read_ends(&loader->arena, db_text(row, COLUMN_FIRST_ENDS)),
-        .tries = sqlite3_column_int(row, COLUMN_TRIES),
-        .wait_ms = sqlite3_column_int(row, COLUMN_WAIT_MS),
-        .change = sqlite3_column_int64(row, COLUMN_CHANGE),
-        .index = sqlite3_column_int64(row, COLUMN_LOG_INDEX),
-        .epochs = sqlite3_column_int64(row, COLUMN_EPOCHS)};
+        .since_ms = sqlite3_column_int64(row, BARRIER_COLUMN_SINCE),
+        .problem = db_text(row, BARRIER_COLUMN_PROBLEM),
+        .ends = db_read_ends(&loader->arena, db_text(row, BARRIER_COLUMN_ENDS)),
+        .first_ends = db_read_ends(&loader->arena,
+                                   db_text(row, BARRIER_COLUMN_FIRST_ENDS)),
+        .tries = sqlite3_column_int(row, BARRIER_COLUMN_TRIES),
+        .wait_ms = sqlite3_column_int(row, BARRIER_COLUMN_WAIT_MS),
+        .change = sqlite3_column_int64(row, BARRIER_COLUMN_CHANGE),
+        .index = sqlite3_column_int64(row, BARRIER_COLUMN_LOG_INDEX),
+        .epochs = sqlite3_column_int64(row, BARRIER_COLUMN_EPOCHS)};
     struct topic *after;
 
     if (topic == NULL ||
-        !barrier_phase_find(db_text(row, COLUMN_PHASE), &barrier.phase) ||
+        !barrier_phase_find(db_text(row, BARRIER_COLUMN_PHASE),
+                            &barrier.phase) ||
         !db_read_readers(loader, name, &barrier)) {
         return db_damaged(loader, "barriers", name);
     }

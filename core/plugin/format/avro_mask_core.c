@@ -43,7 +43,7 @@ static struct hide_choice hide_choose(const struct avro_type *type,
     return found.type != NULL ? found : hide_find_kind(type, AVRO_NULL);
 }
 
-static void hide_write_text(struct mask *mask, struct str text)
+static void hide_write_avro_text(struct mask *mask, struct str text)
 {
     writer_varlong(&mask->out, (int64_t)text.len);
     writer_raw(&mask->out, text.ptr, text.len);
@@ -60,13 +60,13 @@ static void hide_write_plain_zero(struct mask *mask,
                                                : type->kind != AVRO_NULL;
 
     if (type->kind == AVRO_BYTES && type->logical == AVRO_DECIMAL) {
-        hide_write_text(mask, STR_LIT("\0"));
+        hide_write_avro_text(mask, STR_LIT("\0"));
     } else if (type->kind == AVRO_BYTES &&
                str_eq(type->logical_name, STR_LIT("big-decimal"))) {
-        hide_write_text(mask, STR_LIT("\2\0\0"));
+        hide_write_avro_text(mask, STR_LIT("\2\0\0"));
     } else if (type->kind == AVRO_STRING &&
                str_eq(type->logical_name, STR_LIT("uuid"))) {
-        hide_write_text(mask, STR_LIT(HIDE_NIL_UUID));
+        hide_write_avro_text(mask, STR_LIT(HIDE_NIL_UUID));
     } else if (mask_has_room(mask, bytes)) {
         memset(writer_take(&mask->out, bytes), 0, bytes);
     }
@@ -84,8 +84,9 @@ static bool hide_may_enter(const struct avro_type *type,
 }
 
 /* False: the type has no zero. */
-static bool hide_write_zero(struct mask *mask, const struct avro_type *type,
-                            const struct hide_outer *outer)
+static bool hide_write_avro_zero(struct mask *mask,
+                                 const struct avro_type *type,
+                                 const struct hide_outer *outer)
 {
     const struct hide_outer own = {type, outer};
     size_t begin = writer_total(&mask->out);
@@ -95,7 +96,7 @@ static bool hide_write_zero(struct mask *mask, const struct avro_type *type,
         is_valid = is_valid && hide_may_enter(type, outer);
         for (size_t i = 0; is_valid && i < type->count; i++) {
             mask->steps++;
-            is_valid = hide_write_zero(mask, type->members[i].type, &own);
+            is_valid = hide_write_avro_zero(mask, type->members[i].type, &own);
         }
         return is_valid;
     }
@@ -109,7 +110,7 @@ static bool hide_write_zero(struct mask *mask, const struct avro_type *type,
     for (size_t i = hide_find_kind(type, AVRO_NULL).index;
          is_valid && i < type->count; i++) {
         writer_varlong(&mask->out, (int64_t)i);
-        if (hide_write_zero(mask, type->members[i].type, outer)) {
+        if (hide_write_avro_zero(mask, type->members[i].type, outer)) {
             return true;
         }
         mask->steps += writer_total(&mask->out) - begin;
@@ -118,14 +119,15 @@ static bool hide_write_zero(struct mask *mask, const struct avro_type *type,
     return false;
 }
 
-static void hide_write_field(struct mask *mask, const struct avro_type *type,
-                             const struct mask_rule *rule)
+static void hide_write_avro_field(struct mask *mask,
+                                  const struct avro_type *type,
+                                  const struct mask_rule *rule)
 {
     struct hide_choice choice = hide_choose(type, rule);
 
     mask->is_changed = true;
     if (choice.type == NULL) {
-        if (!hide_write_zero(mask, type, NULL)) {
+        if (!hide_write_avro_zero(mask, type, NULL)) {
             mask_fail(mask, MASK_NO_ZERO);
         }
         return;
@@ -134,7 +136,7 @@ static void hide_write_field(struct mask *mask, const struct avro_type *type,
         writer_varlong(&mask->out, (int64_t)choice.index);
     }
     if (choice.type->kind != AVRO_NULL) {
-        hide_write_text(mask, rule->text);
+        hide_write_avro_text(mask, rule->text);
     }
 }
 
@@ -160,7 +162,7 @@ static void hide_write_list(struct mask *mask, struct avro_cursor *cursor,
             continue;
         }
         if (is_map) {
-            hide_write_text(mask, list.key);
+            hide_write_avro_text(mask, list.key);
         }
         avro_mask_write(mask, cursor, type->item, item);
         count++;
@@ -178,7 +180,7 @@ void avro_mask_write(struct mask *mask, struct avro_cursor *cursor,
 
     if (place.rule != NULL) {
         avro_skip(cursor, type);
-        hide_write_field(mask, type, place.rule);
+        hide_write_avro_field(mask, type, place.rule);
     } else if (place.count == 0) {
         avro_skip(cursor, type);
         mask_copy(mask, begin, cursor->rest.ptr);

@@ -23,7 +23,7 @@ enum {
 };
 
 /* Entries that are written together. */
-struct journal_batch {
+struct journal_write {
     struct arena arena;
     struct batch_builder builder;
     uint32_t count;
@@ -32,7 +32,7 @@ struct journal_batch {
 
 struct journal {
     struct journal_options options;
-    struct journal_batch batches[2];
+    struct journal_write batches[2];
     unsigned gathering; /* which of them; the other one is out, or empty */
     bool is_writing;
     bool is_reading;
@@ -95,7 +95,7 @@ static void journal_sent(struct delivery *delivery)
 {
     struct journal *journal = container_of(delivery, struct journal, delivery);
     unsigned sent = 1 - journal->gathering;
-    struct journal_batch *batch = &journal->batches[sent];
+    struct journal_write *batch = &journal->batches[sent];
     uint32_t count = batch->count;
 
     arena_reset(&batch->arena);
@@ -107,7 +107,7 @@ static void journal_sent(struct delivery *delivery)
     }
     if (delivery->err) {
         /* What gathered since stands behind entries that are not there. */
-        struct journal_batch *next = &journal->batches[journal->gathering];
+        struct journal_write *next = &journal->batches[journal->gathering];
 
         count += next->count;
         arena_reset(&next->arena);
@@ -123,7 +123,7 @@ static void journal_sent(struct delivery *delivery)
 /* Sends what has gathered. */
 static void journal_send(struct journal *journal)
 {
-    struct journal_batch *batch = &journal->batches[journal->gathering];
+    struct journal_write *batch = &journal->batches[journal->gathering];
     struct str bytes = STR_NULL;
     enum err err = batch_builder_finish(&batch->builder, &bytes);
 
@@ -140,7 +140,7 @@ static void journal_send(struct journal *journal)
 
 void journal_write(struct journal *journal, struct str entry, bool may_wait)
 {
-    struct journal_batch *batch = &journal->batches[journal->gathering];
+    struct journal_write *batch = &journal->batches[journal->gathering];
 
     if (batch->count++ == 0) {
         batch_builder_init(&batch->builder, &batch->arena, &BATCH_OPTIONS,

@@ -71,7 +71,7 @@ static void luajson_encode_float(lua_State *lua, double number,
     }
 }
 
-static int luajson_compare(const void *a, const void *b)
+static int luajson_compare_keys(const void *a, const void *b)
 {
     return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
@@ -107,7 +107,7 @@ const struct str *luajson_field_names(lua_State *lua, int index,
         at++;
     }
     if (at > 0) {
-        qsort(names, at, sizeof(names[0]), luajson_compare);
+        qsort(names, at, sizeof(names[0]), luajson_compare_keys);
     }
     return names;
 }

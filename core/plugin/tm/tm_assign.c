@@ -212,7 +212,7 @@ static int tm_assign_give(lua_State *lua)
 #define ARGUMENTS                                                              \
     "group: { members: tidemark.Member[] }, topics: tidemark.Topics"
 
-static const struct tm_function functions[] = {
+static const struct tm_function assign_functions[] = {
     {"each", tm_assign_each, "(" ARGUMENTS "): tidemark.PartitionInfo[]",
      "All partitions in one list, sorted by topic."},
     {"give", tm_assign_give,
@@ -241,6 +241,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_assign = {
     .name = "assign",
     .sentence = "For assignors: ready-made plans, and parts to build plans.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = assign_functions,
+    .count = ARRAY_COUNT(assign_functions),
 };

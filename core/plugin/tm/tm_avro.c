@@ -179,7 +179,7 @@ static int tm_avro_schema(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function avro_functions[] = {
     {"schema", tm_avro_schema,
      "(avsc: string|table, prefix?: boolean): tidemark.AvroSchema",
      "Loads the writer's schema; call it in init(). prefix: whether values "
@@ -196,6 +196,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_avro = {
     .name = "avro",
     .sentence = "Reads Avro values.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = avro_functions,
+    .count = ARRAY_COUNT(avro_functions),
 };

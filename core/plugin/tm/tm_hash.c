@@ -90,7 +90,7 @@ static int tm_hash_hmac_sha256(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function hash_functions[] = {
     {"kafka", tm_hash_kafka, "(key: string, partitions: integer): integer",
      "The partition, from 0, that Kafka's Java client gives a key: "
      "(murmur2(key) & 0x7fffffff) % partitions."},
@@ -119,6 +119,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_hash = {
     .name = "hash",
     .sentence = "Hashes that are the same on every machine.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = hash_functions,
+    .count = ARRAY_COUNT(hash_functions),
 };

@@ -408,7 +408,7 @@ static int tm_json_edit(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function json_functions[] = {
     {"decode", tm_json_decode,
      "(text: string, options?: { big: \"string\" }): any, string?",
      "The value of a JSON text, or nil and the reason. null is tm.NULL; a "
@@ -437,6 +437,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_json = {
     .name = "json",
     .sentence = "Decodes, encodes and edits JSON.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = json_functions,
+    .count = ARRAY_COUNT(json_functions),
 };

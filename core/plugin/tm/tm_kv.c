@@ -106,7 +106,7 @@ static int tm_kv_incr(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function kv_functions[] = {
     {"get", tm_kv_get, "(key: string): string|integer|nil",
      "The value of a key, or nil."},
     {"set", tm_kv_set,
@@ -124,6 +124,6 @@ const struct tm_module tm_kv = {
                 "restart; the oldest entries leave. For limits and samples, "
                 "never for what must be right.",
     .need = TM_NEEDS_KV,
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = kv_functions,
+    .count = ARRAY_COUNT(kv_functions),
 };

@@ -170,7 +170,7 @@ void tm_log_pitfall(lua_State *lua, const char *format, ...)
     tm_log_emit(host, TRACE_WARN, str_of(text), "");
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function log_functions[] = {
     {"debug", tm_log_debug, "(format: any, ...: any)",
      "Writes a line for `plugin run`, and for a broker with log_level debug."},
     {"info", tm_log_info, "(format: any, ...: any)",
@@ -184,6 +184,6 @@ const struct tm_module tm_log = {
     .name = "log",
     .sentence = "Lines in the broker's log: from each place 5 a second, of "
                 "1 KiB at most.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = log_functions,
+    .count = ARRAY_COUNT(log_functions),
 };

@@ -142,7 +142,7 @@ static int tm_metric_observe(lua_State *lua)
     return tm_metric_set(lua, TM_SUMMARY, luaL_checknumber(lua, 2));
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function metric_functions[] = {
     {"count", tm_metric_count,
      "(name: string, n?: number, labels?: table<string, string>)",
      "Adds to a counter: 1, where n is not given."},
@@ -158,6 +158,6 @@ const struct tm_module tm_metric = {
     .name = "metric",
     .sentence = "Metrics: at most 64 names, each with 64 sets "
                 "of labels. Further sets count as {other=\"true\"}.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = metric_functions,
+    .count = ARRAY_COUNT(metric_functions),
 };

@@ -481,7 +481,7 @@ static int tm_msgpack_decode(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function msgpack_functions[] = {
     {"encode", tm_msgpack_encode, "(value: any): string",
      "A value as MessagePack, names sorted."},
     {"decode", tm_msgpack_decode, "(bytes: string): any, string?",
@@ -502,6 +502,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_msgpack = {
     .name = "msgpack",
     .sentence = "MessagePack: like JSON, and smaller.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = msgpack_functions,
+    .count = ARRAY_COUNT(msgpack_functions),
 };

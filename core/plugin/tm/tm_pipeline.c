@@ -334,7 +334,7 @@ static int tm_pipeline_lookup(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function pipeline_functions[] = {
     {"emit", tm_pipeline_emit, "(record: tidemark.Emit)",
      "Writes a record to a target of the pipeline. Only in processors."},
     {"forward", tm_pipeline_forward, "(topic: string?)",
@@ -348,6 +348,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_pipeline = {
     .name = "",
     .sentence = "The topics of a pipeline.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = pipeline_functions,
+    .count = ARRAY_COUNT(pipeline_functions),
 };

@@ -326,7 +326,7 @@ static int tm_protobuf_schema(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function protobuf_functions[] = {
     {"schema", tm_protobuf_schema,
      "(descriptors: string, message?: string): tidemark.ProtobufSchema",
      "Loads a message such as \"shop.Order\" from the output of protoc "
@@ -344,6 +344,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_protobuf = {
     .name = "protobuf",
     .sentence = "Reads Protobuf values.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = protobuf_functions,
+    .count = ARRAY_COUNT(protobuf_functions),
 };

@@ -38,7 +38,7 @@ static int tm_random_integer(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function random_functions[] = {
     {"number", tm_random_number, "(): number", "A number from 0 up to 1."},
     {"integer", tm_random_integer, "(low: integer, high: integer): integer",
      "A whole number from low to high, both included."},
@@ -48,6 +48,6 @@ const struct tm_module tm_random = {
     .name = "random",
     .sentence = "Random numbers; a retried batch gets the same numbers.",
     .need = TM_NEEDS_RANDOM,
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = random_functions,
+    .count = ARRAY_COUNT(random_functions),
 };

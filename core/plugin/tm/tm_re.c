@@ -22,7 +22,7 @@ static int tm_re_escape(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function re_functions[] = {
     {"find", pattern_find,
      "(text: string, pattern: string, init?: integer, plain?: boolean): "
      "integer?, integer?, string?",
@@ -44,8 +44,8 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_re = {
     .name = "re",
     .sentence = "Lua patterns, as in the string library.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = re_functions,
+    .count = ARRAY_COUNT(re_functions),
 };
 
 /* "*" stands for any text, "?" for one byte. Where the text does not fit, the

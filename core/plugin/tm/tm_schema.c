@@ -312,7 +312,7 @@ static int tm_schema_decode(lua_State *lua)
     return count;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function schema_functions[] = {
     {"decode", tm_schema_decode,
      "(bytes: string?, options?: { big: \"string\" }): any, string?",
      "The value of JSON, or of registered Avro or Protobuf, as record:json() "
@@ -331,6 +331,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_schema = {
     .name = "schema",
     .sentence = "Asks the cluster's schema registry.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = schema_functions,
+    .count = ARRAY_COUNT(schema_functions),
 };

@@ -12,7 +12,7 @@ static int tm_setup_call(lua_State *lua)
     return lua_gettop(lua);
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function setup_functions[] = {
     {"setup", tm_setup_call, "(work: function, ...: any): any",
      "Calls work(...) with a separate budget of time, for one-time setup."},
 };
@@ -20,6 +20,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_setup = {
     .name = "",
     .sentence = "Setup on demand.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = setup_functions,
+    .count = ARRAY_COUNT(setup_functions),
 };

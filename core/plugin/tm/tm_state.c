@@ -156,7 +156,7 @@ static int tm_state_set(lua_State *lua)
     return 0;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function state_functions[] = {
     {"get", tm_state_get, "(key: string): any",
      "A copy of the key's value, or nil."},
     {"set", tm_state_set, "(key: string, value: any, due?: integer)",
@@ -170,6 +170,6 @@ const struct tm_module tm_state = {
     .name = "state",
     .sentence = "The state of a pipeline, committed together with its output.",
     .need = TM_NEEDS_STATE,
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = state_functions,
+    .count = ARRAY_COUNT(state_functions),
 };

@@ -188,7 +188,7 @@ static int tm_time_parse(lua_State *lua)
     return 1;
 }
 
-static const struct tm_function functions[] = {
+static const struct tm_function time_functions[] = {
     {"now", tm_time_now, "(): integer", "Milliseconds since 1970."},
     {"format", tm_time_format, "(ms: integer, format?: string): string",
      "A time as text, in UTC: \"%Y-%m-%dT%H:%M:%SZ\" where no format is "
@@ -202,6 +202,6 @@ const struct tm_module tm_time = {
     .name = "time",
     .sentence = "The clock of this node, and times as text, in UTC.",
     .need = TM_NEEDS_TIME,
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = time_functions,
+    .count = ARRAY_COUNT(time_functions),
 };

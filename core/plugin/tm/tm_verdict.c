@@ -68,7 +68,7 @@ static int tm_verdict_reject(lua_State *lua)
 
 #define SIGNATURE "(reason?: string): tidemark.Verdict"
 
-static const struct tm_function functions[] = {
+static const struct tm_function verdict_functions[] = {
     {"reject", tm_verdict_reject, SIGNATURE,
      "Return it to refuse the record; on_error says how."},
     {"dead_letter", tm_verdict_dead_letter, SIGNATURE,
@@ -83,6 +83,6 @@ static const struct tm_function functions[] = {
 const struct tm_module tm_verdict = {
     .name = "",
     .sentence = "The verdicts of serializers and partitioners.",
-    .functions = functions,
-    .count = ARRAY_COUNT(functions),
+    .functions = verdict_functions,
+    .count = ARRAY_COUNT(verdict_functions),
 };

@@ -15,19 +15,19 @@ struct changes {
     struct admin_call *call;
     struct mirror_config next; /* without the source's id */
     struct str source;
-    struct change *first;
+    struct mirror_change *first;
     size_t pending;
     struct controller_change skip;
     int skips;      /* attempts */
     struct why why; /* of a failure; otherwise empty */
 };
 
-struct change {
+struct mirror_change {
     struct controller_change change;
     struct command_alter_topic_config config;
     struct str topic;
     struct changes *all;
-    struct change *next;
+    struct mirror_change *next;
 };
 
 static void change_count_down(struct changes *all)
@@ -44,7 +44,8 @@ static void change_count_down(struct changes *all)
 
 static void change_done(struct controller_change *change)
 {
-    struct change *one = container_of(change, struct change, change);
+    struct mirror_change *one =
+        container_of(change, struct mirror_change, change);
 
     if (change->err) {
         why_set(&one->all->why, change->err, "topic \"%.*s\": %s",
@@ -61,7 +62,7 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
     struct controller *controller = call->options->controller;
     const struct state *state = controller_state(controller);
     const struct topic *topic = topics_find(&state->topics, name);
-    struct change *one = ARENA_NEW(&call->arena, struct change);
+    struct mirror_change *one = ARENA_NEW(&call->arena, struct mirror_change);
     struct author by = admin_author(call);
 
     if (topic == NULL || !(uuid_is_zero(id) || uuid_eq(id, topic->id)) ||
@@ -73,7 +74,7 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
         return;
     }
     all->next.source_id = topic_mirror(topic).source_id;
-    *one = (struct change){
+    *one = (struct mirror_change){
         .change = {.controller = controller, .done = change_done},
         .config = {STR_LIT(TOPIC_MIRROR),
                    mirror_config_text(&all->next, &call->arena)},
@@ -98,7 +99,7 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
 static void change_start(struct changes *all)
 {
     all->pending = 1;
-    for (struct change *one = all->first;
+    for (struct mirror_change *one = all->first;
          one != NULL && all->why.text[0] == '\0'; one = one->next) {
         all->pending++;
         controller_change(&one->change);
@@ -175,7 +176,7 @@ static void change_check_letters(struct changes *all,
                                  const struct topics *topics,
                                  const struct map *chosen)
 {
-    for (struct change *one = all->first; one != NULL; one = one->next) {
+    for (struct mirror_change *one = all->first; one != NULL; one = one->next) {
         char into[TOPIC_NAME_BYTES_MAX];
         struct str name = topic_name_of_dead_letters(one->topic, into);
 
@@ -234,7 +235,7 @@ static void change_check_together(struct changes *all)
     const struct pipelines *pipelines = state->topics.pipelines;
     struct map chosen = {0};
 
-    for (struct change *one = all->first; one != NULL; one = one->next) {
+    for (struct mirror_change *one = all->first; one != NULL; one = one->next) {
         (void)map_put(&chosen, one->topic, one);
     }
     change_check_letters(all, &state->topics, &chosen);

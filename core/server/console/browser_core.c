@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { PORT_HTTP = 80, PORT_HTTPS = 443, PORT_DIGITS_MAX = 5 };
+enum { PORT_HTTP = 80, PORT_DIGITS_MAX = 5 };
 
 /* Returns the text behind the prefix, or null if it lacks the prefix. */
 static struct str browser_after(struct str text, const char *prefix)

@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "io/http/http_request.h"
 
-enum { BROWSER_COOKIE_NAME_BYTES = 16 };
+enum { BROWSER_COOKIE_NAME_BYTES = 16, PORT_HTTPS = 443 };
 
 /* How browsers reach a listener. */
 struct browser_site {

@@ -4,8 +4,6 @@
 #include "base/jsonwrite.h"
 #include "config/settings/container.h"
 
-enum { PORT_HTTPS = 443 };
-
 /* A console that allows changes is preferred. */
 static struct site *link_site(const struct console *console)
 {

@@ -91,8 +91,8 @@ static void problems_check_mishap(struct problems *problems,
     problems_add(problems, &problem);
 }
 
-static void problems_check_reader(struct problems *problems,
-                                  struct runner *runner)
+static void problems_check_narrow_reader(struct problems *problems,
+                                         struct runner *runner)
 {
     struct env *env = loop_env(controller_loop(problems->options->controller));
     struct runner_reader reader = runner_reader(runner);
@@ -158,7 +158,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     struct problem problem = {.kind = PROBLEM_PLUGIN};
     struct str name;
 
-    problems_check_reader(problems, runner);
+    problems_check_narrow_reader(problems, runner);
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
         problems_check_withheld(problems, runner);
         problems_check_compaction(problems, runner);

@@ -9,7 +9,7 @@ enum {
     QUEUE_CLOCK_CHECK_MS = 60000, /* the wall clock may jump ahead */
 };
 
-static const enum queue_state queue_states[SPAN_STAGE_COUNT] = {
+static const enum queue_state queue_stage_states[SPAN_STAGE_COUNT] = {
     [SPAN_BACKING_OFF] = QUEUE_DELAYED, [SPAN_EARLY] = QUEUE_DELAYED,
     [SPAN_BLOCKED] = QUEUE_BLOCKED,     [SPAN_FAILED] = QUEUE_FAILED,
     [SPAN_DEAD] = QUEUE_DEAD,           [SPAN_DYING] = QUEUE_DEAD,
@@ -128,7 +128,7 @@ struct queue_stats queue_stats(const struct queue *queue)
     };
 
     for (int stage = 0; stage < SPAN_FINISHED; stage++) {
-        stats.states[queue_states[stage]] += queue->records[stage];
+        stats.states[queue_stage_states[stage]] += queue->records[stage];
         stats.open += queue->records[stage];
     }
     memcpy(stats.events, queue->events, sizeof(stats.events));
@@ -493,7 +493,7 @@ bool queue_row_at(const struct queue *queue, int64_t offset,
     *out = (struct queue_row){
         .first = MAX(span->range.first, offset),
         .last = span->range.last,
-        .state = queue_states[span->stage],
+        .state = queue_stage_states[span->stage],
         .deliveries = span->range.deliveries,
         .due_at_ms = span->stage == SPAN_EARLY ? span->at_ms : -1,
         .blocked_by = -1,

@@ -27,7 +27,7 @@ static const char *const log_suffixes[] = {NAMES_LOG,   NAMES_INDEX,
                                            NAMES_DEEP,  TXN_INDEX_SUFFIX};
 
 /* Their addresses are the keys of the jobs. */
-static const char log_segments_key;
+static const char log_doomed_key;
 static const char log_folders_key;
 
 /* On a disk thread: removes the files of one segment, whose names end in tail
@@ -121,7 +121,7 @@ enum err log_drop_segments(struct log *log, uint32_t at, uint32_t count,
     doomed->fence.done = log_doomed_fenced;
     doomed->work.run = log_doomed_run;
     doomed->work.done = log_doomed_done;
-    doomed->work.key = (uint64_t)(uintptr_t)&log_segments_key;
+    doomed->work.key = (uint64_t)(uintptr_t)&log_doomed_key;
     for (uint32_t i = 0; i < count; i++) {
         struct segment *segment =
             log->segments[newest_first ? at + count - 1 - i : at + i];

@@ -55,7 +55,7 @@ int64_t group_partition_lag(const struct group_partition *partition)
                      0);
 }
 
-int64_t group_state_lag(const struct group_state *state)
+int64_t group_state_lag(const struct described_group *state)
 {
     int64_t lag = 0;
 
@@ -229,7 +229,7 @@ static void group_take_assignment(
 
 static void group_take_target(struct group_finds *finds, int32_t member)
 {
-    const struct group_state *state = &finds->query->state;
+    const struct described_group *state = &finds->query->state;
     const struct consumer_group_describe_response_assignment *target =
         &state->consumer->members[member].target_assignment;
 
@@ -363,7 +363,7 @@ int group_partition_compare(const void *a, const void *b)
 /* Puts the found partitions into the state. */
 static void group_list_found(struct group_finds *finds)
 {
-    struct group_state *state = &finds->query->state;
+    struct described_group *state = &finds->query->state;
 
     state->partitions_count = 0;
     state->partitions =
@@ -384,7 +384,7 @@ static void group_complete(struct group_finds *finds, bool has_members,
                            struct why *why)
 {
     struct group_query *query = finds->query;
-    struct group_state *state = &query->state;
+    struct described_group *state = &query->state;
 
     if (query->err) {
         return;
@@ -433,7 +433,7 @@ static size_t group_new_topics(const struct group_batch *batch,
     void *value;
 
     for (size_t g = 0; g < batch->count; g++) {
-        struct group_state *state = &batch->groups[g].query->state;
+        struct described_group *state = &batch->groups[g].query->state;
 
         for (size_t i = 0; i < state->partitions_count; i++) {
             struct group_partition *part = &state->partitions[i];
@@ -512,7 +512,7 @@ static const int64_t *group_offset(const struct map *known,
 static void group_add_uncommitted(const struct group_topics *topics,
                                   struct group_finds *finds)
 {
-    const struct group_state *state = &finds->query->state;
+    const struct described_group *state = &finds->query->state;
     struct str last = STR_NULL;
 
     if (state->partitions_count == 0 ||
@@ -539,7 +539,7 @@ static void group_add_uncommitted(const struct group_topics *topics,
 }
 
 static void group_take_ranges(const struct group_topics *topics,
-                              struct group_state *state)
+                              struct described_group *state)
 {
     for (size_t i = 0; i < state->partitions_count; i++) {
         struct group_partition *part = &state->partitions[i];
@@ -556,7 +556,7 @@ static void group_take_ranges(const struct group_topics *topics,
 }
 
 static void group_take_records_ends(const struct group_topics *topics,
-                                    struct group_state *state)
+                                    struct described_group *state)
 {
     for (size_t i = 0; i < state->partitions_count; i++) {
         struct group_partition *part = &state->partitions[i];
@@ -575,7 +575,7 @@ static void group_take_records_ends(const struct group_topics *topics,
 static enum err group_ask_positions(struct group_batch *batch,
                                     struct group_query *query, struct why *why)
 {
-    struct group_state *state = &query->state;
+    struct described_group *state = &query->state;
     bool is_share = state->consumer != NULL && state->consumer->is_share;
     struct place_topic *views = NULL;
     struct map known = {0};
@@ -685,7 +685,7 @@ void group_state_ask_many(struct client *client, struct group_query *queries,
 
 enum err group_state_ask(struct client *client, struct str group,
                          struct group_topics *topics, struct arena *arena,
-                         struct group_state *out, struct why *why)
+                         struct described_group *out, struct why *why)
 {
     static const struct client_topics none = {.count = 0};
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;

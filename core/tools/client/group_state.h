@@ -28,7 +28,7 @@ struct group_partition {
     const struct describe_groups_response_described_group_member *target;
 };
 
-struct group_state {
+struct described_group {
     struct describe_groups_response_described_group *group;
     /* NULL: the group is classic. Else `group` is made from this, with the same
      * order of members. */
@@ -41,7 +41,7 @@ struct group_state {
 struct group_query {
     struct str name;
     enum err err; /* if there is one, the state is not valid */
-    struct group_state state;
+    struct described_group state;
 };
 
 /* The end of the records minus the committed offset. Without a commit, all
@@ -49,7 +49,7 @@ struct group_query {
 int64_t group_partition_lag(const struct group_partition *partition);
 
 /* The lag of all partitions. -1: there is none, or one has no known end. */
-int64_t group_state_lag(const struct group_state *state);
+int64_t group_state_lag(const struct described_group *state);
 
 /* The offsets of topics, so that each topic is asked for only once.
  * Zero is valid. */
@@ -68,8 +68,8 @@ void group_topics_fini(struct group_topics *topics);
  *         exchange.h. */
 MUST_USE enum err group_state_ask(struct client *client, struct str group,
                                   struct group_topics *topics,
-                                  struct arena *arena, struct group_state *out,
-                                  struct why *why);
+                                  struct arena *arena,
+                                  struct described_group *out, struct why *why);
 
 /* The same for groups that share a coordinator, in a few requests and without
  * retries. An error that concerns all groups becomes the error of each. */

@@ -23,7 +23,7 @@ struct loss_range {
     struct loss_range *next;
 };
 
-struct loss {
+struct loss_request {
     struct cluster_verb *job;
     const struct topic *topic;
     int64_t partition;  /* -1: all */
@@ -34,7 +34,7 @@ struct loss {
     struct loss_range **end;
 };
 
-static bool loss_covers(const struct loss *loss, int64_t partition)
+static bool loss_covers(const struct loss_request *loss, int64_t partition)
 {
     return partition >= 0 && partition < loss->topic->partitions_count &&
            (loss->partition < 0 || partition == loss->partition);
@@ -42,8 +42,9 @@ static bool loss_covers(const struct loss *loss, int64_t partition)
 
 /* Whether the broker that is being asked decides about this partition: its
  * leader, or else a follower that has lost offsets below the leader's start. */
-static bool loss_is_decided_here(const struct loss *loss, struct str topic,
-                                 int64_t partition, bool is_lost)
+static bool loss_is_decided_here(const struct loss_request *loss,
+                                 struct str topic, int64_t partition,
+                                 bool is_lost)
 {
     if (loss->topic->partitions[partition].leader == loss->broker) {
         return !loss->asks_followers;
@@ -58,7 +59,7 @@ static bool loss_is_decided_here(const struct loss *loss, struct str topic,
 
 static void loss_take(void *arg, const struct jsontree *row, struct str line)
 {
-    struct loss *loss = arg;
+    struct loss_request *loss = arg;
     struct cluster_view *view = &loss->job->view;
     const struct topic *lanes =
         topics_find_lanes(&view->state.topics, loss->topic);
@@ -88,7 +89,7 @@ static void loss_take(void *arg, const struct jsontree *row, struct str line)
     loss->end = &(*loss->end)->next;
 }
 
-static enum err loss_find_topic(struct loss *loss)
+static enum err loss_find_topic(struct loss_request *loss)
 {
     struct cluster_verb *job = loss->job;
     const char *name = job->cli.args->operands[0];
@@ -110,7 +111,7 @@ static enum err loss_find_topic(struct loss *loss)
     return ERR_NONE;
 }
 
-static enum err loss_gather(struct loss *loss)
+static enum err loss_gather(struct loss_request *loss)
 {
     struct cluster_verb *job = loss->job;
     const struct brokers *brokers = job->view.state.brokers;
@@ -130,7 +131,7 @@ static enum err loss_gather(struct loss *loss)
 }
 
 /* Shows the ranges. Refuses if a replica may still have one of them. */
-static enum err loss_explain(const struct loss *loss, bool is_forced)
+static enum err loss_explain(const struct loss_request *loss, bool is_forced)
 {
     bool has_journal = false;
 
@@ -237,7 +238,7 @@ static enum err loss_send(struct cluster_verb *job, const struct loss_range *r,
     return err;
 }
 
-static enum err loss_run(struct loss *loss)
+static enum err loss_run(struct loss_request *loss)
 {
     struct cluster_verb *job = loss->job;
     bool is_forced = args_has(job->cli.args, "force");
@@ -280,7 +281,7 @@ static enum err loss_run(struct loss *loss)
 int cluster_verb_accept_loss(const struct args *args)
 {
     struct cluster_verb job = {.cli.args = args};
-    struct loss loss = {.job = &job, .end = &loss.first};
+    struct loss_request loss = {.job = &job, .end = &loss.first};
 
     loss.partition = cli_number(&job.cli, "partition", 0, INT32_MAX, -1);
     return cluster_begin(&job) ? cluster_end(&job, loss_run(&loss))

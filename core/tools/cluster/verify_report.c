@@ -45,7 +45,7 @@ struct finding {
     struct str text; /* may be null */
 };
 
-struct report {
+struct verify_report {
     struct verify_run *run;
     struct arena arena;
     int64_t counts[FINDING_KINDS];
@@ -95,7 +95,7 @@ static void report_json(const struct finding *f)
              JSON_TEXT("text", f->text));
 }
 
-static void report_line(struct report *report, const struct finding *f)
+static void report_line(struct verify_report *report, const struct finding *f)
 {
     const struct verify_partition *p = f->partition;
 
@@ -115,7 +115,7 @@ static void report_line(struct report *report, const struct finding *f)
     fputc('\n', stdout);
 }
 
-static void report_add(struct report *report, struct finding finding)
+static void report_add(struct verify_report *report, struct finding finding)
 {
     report->counts[finding.kind]++;
     if (report->run->job.is_json) {
@@ -137,7 +137,7 @@ static struct finding report_about(const struct verify_copy *copy,
 }
 
 /* The ranges of the list, without those of the other list. */
-static void report_ranges(struct report *report, struct finding finding,
+static void report_ranges(struct verify_report *report, struct finding finding,
                           const struct damage_list *ranges,
                           const struct damage_list *without)
 {
@@ -156,7 +156,8 @@ static void report_ranges(struct report *report, struct finding finding,
     damage_fini(&list);
 }
 
-static void report_damage(struct report *report, const struct verify_copy *copy)
+static void report_damage(struct verify_report *report,
+                          const struct verify_copy *copy)
 {
     struct verify_damage *damage = copy->damage;
 
@@ -174,7 +175,8 @@ static void report_damage(struct report *report, const struct verify_copy *copy)
                   &damage->lost, NULL);
 }
 
-static void report_copy(struct report *report, const struct verify_copy *copy)
+static void report_copy(struct verify_report *report,
+                        const struct verify_copy *copy)
 {
     if (copy->is_gone) {
         return;
@@ -202,7 +204,7 @@ static void report_copy(struct report *report, const struct verify_copy *copy)
                       copy->next >= copy->scan_to;
 }
 
-static void report_conflict(struct report *report,
+static void report_conflict(struct verify_report *report,
                             const struct verify_partition *p)
 {
     int32_t brokers[COMPARE_COPIES_MAX];
@@ -222,7 +224,7 @@ static void report_conflict(struct report *report,
     report_add(report, finding);
 }
 
-static void report_broker(struct report *report,
+static void report_broker(struct verify_report *report,
                           const struct verify_broker *broker)
 {
     const struct verify_copy *metadata = &broker->metadata_copy;
@@ -238,7 +240,8 @@ static void report_broker(struct report *report,
     report_copy(report, metadata);
 }
 
-static void report_summary(struct report *report, int code, bool is_interrupted)
+static void report_summary(struct verify_report *report, int code,
+                           bool is_interrupted)
 {
     struct verify_run *run = report->run;
     struct arena *arena = &report->arena;
@@ -278,7 +281,7 @@ static void report_summary(struct report *report, int code, bool is_interrupted)
 
 int verify_report(struct verify_run *run, bool is_interrupted)
 {
-    struct report report = {.run = run};
+    struct verify_report report = {.run = run};
     int code = is_interrupted ? VERIFY_INCOMPLETE : ARGS_DONE;
 
     if (run->is_bar) {

@@ -27,7 +27,7 @@ void dlq_readers_note(struct dlq_readers *readers, struct dlq_topic *dlq,
 }
 
 /* topics: each name has a comma on both sides. */
-static bool dlq_readers_match(const struct group_state *state,
+static bool dlq_readers_match(const struct described_group *state,
                               const char *topics, struct arena *arena)
 {
     for (size_t i = 0; i < state->partitions_count; i++) {

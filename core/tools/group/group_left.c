@@ -36,7 +36,8 @@ static void group_left_ask(struct group_left *left)
     }
 }
 
-struct str group_left_mark(struct group_left *left, struct group_state *state)
+struct str group_left_mark(struct group_left *left,
+                           struct described_group *state)
 {
     struct str id = state->group->group_id;
     struct str topic = STR_NULL;

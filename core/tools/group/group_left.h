@@ -16,6 +16,7 @@ struct group_left {
 /* Marks such partitions of the group as gone, and returns the topic of the last
  * one; null: there is none. It finds none if the cluster takes no verbs from
  * here. */
-struct str group_left_mark(struct group_left *left, struct group_state *state);
+struct str group_left_mark(struct group_left *left,
+                           struct described_group *state);
 
 #endif

@@ -296,7 +296,7 @@ static void group_verb_unknown(struct client *client, struct str group,
 }
 
 /* Kafka's member type 0 is a classic member. */
-static const char *group_verb_member_type(const struct group_state *state,
+static const char *group_verb_member_type(const struct described_group *state,
                                           ptrdiff_t at)
 {
     return state->consumer->members[at].member_type == 0
@@ -305,7 +305,7 @@ static const char *group_verb_member_type(const struct group_state *state,
 }
 
 static void group_verb_json_members(struct json *row,
-                                    const struct group_state *state)
+                                    const struct described_group *state)
 {
     struct json list = jsonwrite_array(row, "members");
 
@@ -332,7 +332,7 @@ static void group_verb_json_members(struct json *row,
 }
 
 static void group_verb_json_partitions(struct json *row,
-                                       const struct group_state *state)
+                                       const struct described_group *state)
 {
     struct json list = jsonwrite_array(row, "partitions");
 
@@ -358,7 +358,7 @@ static void group_verb_json_partitions(struct json *row,
     jsonwrite_end(&list);
 }
 
-static void group_verb_json(const struct group_state *state)
+static void group_verb_json(const struct described_group *state)
 {
     const struct describe_groups_response_described_group *group = state->group;
     struct json row = JSON_BEGIN(
@@ -397,7 +397,7 @@ static void group_verb_protocol(
 }
 
 /* Prints a line for each partition that is not with its target yet. */
-static void group_verb_waits(const struct group_state *state)
+static void group_verb_waits(const struct described_group *state)
 {
     for (size_t i = 0; i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
@@ -481,7 +481,7 @@ static void group_verb_subscription(
 }
 
 /* "group "g": Stable, 2 members, assigned by range" and why it rebalanced. */
-static void group_verb_head(const struct group_state *state)
+static void group_verb_head(const struct described_group *state)
 {
     const struct describe_groups_response_described_group *group = state->group;
     bool has_own = state->consumer == NULL && group->assignor.len > 0;
@@ -518,7 +518,7 @@ static void group_verb_head(const struct group_state *state)
 /* part: NULL for a member without a partition. member: NULL for a partition
  * without a member. */
 static void group_verb_row(
-    struct print_table *table, const struct group_state *state,
+    struct print_table *table, const struct described_group *state,
     const struct group_partition *part,
     const struct describe_groups_response_described_group_member *member)
 {
@@ -552,7 +552,7 @@ static void group_verb_row(
 
 /* Members without a partition come last. Only the id of a classic member begins
  * with its client id, so a consumer group gets more columns. */
-static void group_verb_table(const struct group_state *state,
+static void group_verb_table(const struct described_group *state,
                              struct arena *arena)
 {
     const struct describe_groups_response_described_group *group = state->group;
@@ -624,7 +624,7 @@ int group_verb_describe(const struct args *args)
     }
     for (size_t i = 0; i < args->operand_count; i++) {
         struct str name = str_of(args->operands[i]);
-        struct group_state state = {.partitions_count = 0};
+        struct described_group state = {.partitions_count = 0};
         struct arena arena = {0};
         struct group_topics topics = {0};
         enum err err = group_state_ask(cli.client, name, &topics, &arena,

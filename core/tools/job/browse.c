@@ -35,7 +35,7 @@ struct browse {
     struct where_miss filter;
     struct schema_lookup schemas;
     int64_t rounds; /* of a tail */
-    struct pace pace;
+    struct pace_window pace;
     int32_t unavailable_count; /* as it was printed last */
 };
 

@@ -59,7 +59,7 @@ enum {
 /* The highest one of a group counts. */
 enum rows_class { ROWS_PLAIN, ROWS_JOINED, ROWS_NEEDS_VIEW, ROWS_QUEUE };
 
-struct rows {
+struct rows_builder {
     struct lag_draft *draft;
     struct arena arena;
     struct map classes; /* group id -> enum rows_class */
@@ -81,7 +81,7 @@ struct rows {
 /* struct sql_sink's columns. The query has its snapshot of the offsets. */
 static void rows_begin(void *arg, const struct str *names, size_t count)
 {
-    struct rows *rows = arg;
+    struct rows_builder *rows = arg;
 
     (void)names;
     (void)count;
@@ -96,7 +96,7 @@ static bool rows_take_topic(void *arg, const struct sql_value *values,
 {
     (void)count;
     lag_draft_add_topic(
-        ((struct rows *)arg)->draft,
+        ((struct rows_builder *)arg)->draft,
         &(struct lag_draft_topic){.name = values[0].bytes,
                                   .created_at = values[1].whole,
                                   .count = (int32_t)values[2].whole,
@@ -122,7 +122,7 @@ static void rows_add_name(struct writer *names, struct str id)
 static bool rows_take_class(void *arg, const struct sql_value *values,
                             size_t count)
 {
-    struct rows *rows = arg;
+    struct rows_builder *rows = arg;
     enum rows_class *class = map_find(&rows->classes, values[0].bytes);
     enum rows_class found = (enum rows_class)values[1].whole;
 
@@ -138,8 +138,8 @@ static bool rows_take_class(void *arg, const struct sql_value *values,
     return true;
 }
 
-static struct lag_draft_row *rows_add(struct rows *rows, int32_t index,
-                                      int64_t offset)
+static struct lag_draft_row *rows_append(struct rows_builder *rows,
+                                         int32_t index, int64_t offset)
 {
     struct lag_draft_row *row =
         ARRAY_PUSH(&rows->arena, rows->items, rows->count, rows->capacity);
@@ -150,15 +150,15 @@ static struct lag_draft_row *rows_add(struct rows *rows, int32_t index,
 }
 
 /* Adds the partitions without an offset, up to this one. */
-static void rows_fill(struct rows *rows, int32_t end)
+static void rows_fill(struct rows_builder *rows, int32_t end)
 {
     while (rows->class == ROWS_JOINED && rows->topic != NULL &&
            rows->next_index < MIN(end, rows->topic->count)) {
-        (void)rows_add(rows, rows->next_index, LAG_NULL);
+        (void)rows_append(rows, rows->next_index, LAG_NULL);
     }
 }
 
-static void rows_end_group(struct rows *rows)
+static void rows_end_group(struct rows_builder *rows)
 {
     rows_fill(rows, INT32_MAX);
     lag_draft_add_group(rows->draft, rows->group_id, rows->items, rows->count);
@@ -171,7 +171,7 @@ static int64_t rows_number(const struct sql_value *value)
     return value->kind == SQL_WHOLE ? value->whole : LAG_NULL;
 }
 
-static const int64_t *rows_copy_values(struct rows *rows,
+static const int64_t *rows_copy_values(struct rows_builder *rows,
                                        const struct sql_value *values)
 {
     int64_t *copy = arena_array(&rows->draft->arena, LAG_VALUES, sizeof(*copy));
@@ -190,7 +190,7 @@ static const int64_t *rows_copy_values(struct rows *rows,
 static bool rows_take_row(void *arg, const struct sql_value *values,
                           size_t count)
 {
-    struct rows *rows = arg;
+    struct rows_builder *rows = arg;
     struct str id = values[COLUMN_GROUP].bytes;
     struct str name = values[COLUMN_TOPIC].bytes;
     int32_t index = (int32_t)values[COLUMN_PARTITION].whole;
@@ -216,7 +216,7 @@ static bool rows_take_row(void *arg, const struct sql_value *values,
         return true;
     }
     rows_fill(rows, index);
-    row = rows_add(rows, index, rows_number(&values[COLUMN_VALUES]));
+    row = rows_append(rows, index, rows_number(&values[COLUMN_VALUES]));
     if (rows->is_viewed &&
         (rows->class == ROWS_QUEUE || rows->topic->is_view)) {
         row->values = rows_copy_values(rows, values);
@@ -224,7 +224,8 @@ static bool rows_take_row(void *arg, const struct sql_value *values,
     return true;
 }
 
-static enum err rows_run(struct rows *rows, struct sql *sql, struct str text,
+static enum err rows_run(struct rows_builder *rows, struct sql *sql,
+                         struct str text,
                          bool (*take)(void *, const struct sql_value *, size_t),
                          struct why *why)
 {
@@ -240,7 +241,7 @@ static enum err rows_run(struct rows *rows, struct sql *sql, struct str text,
     return err;
 }
 
-static enum err rows_read_view(struct rows *rows, struct sql *sql,
+static enum err rows_read_view(struct rows_builder *rows, struct sql *sql,
                                const char *behind, struct why *why)
 {
     struct str names = writer_output(&rows->names);
@@ -261,7 +262,7 @@ static enum err rows_read_view(struct rows *rows, struct sql *sql,
 enum err job_lag_read_rows(struct sql *sql, struct lag_draft *draft,
                            int64_t *taken_ms, struct why *why)
 {
-    struct rows rows = {.draft = draft, .is_viewed = true};
+    struct rows_builder rows = {.draft = draft, .is_viewed = true};
     enum err err;
 
     writer_init(&rows.names, &rows.arena, 4096);

@@ -7,7 +7,7 @@ enum {
     PACE_PARTITIONS_A_MS = 2, /* each round asks for the end of each one */
 };
 
-int32_t pace_allowance(const struct pace *pace, int64_t backlog)
+int32_t pace_allowance(const struct pace_window *pace, int64_t backlog)
 {
     int32_t left = PACE_RECORDS_A_SECOND;
 
@@ -19,8 +19,8 @@ int32_t pace_allowance(const struct pace *pace, int64_t backlog)
                : 0;
 }
 
-int pace_end_round(struct pace *pace, int32_t sent, int64_t fetched_bytes,
-                   int32_t partitions)
+int pace_end_round(struct pace_window *pace, int32_t sent,
+                   int64_t fetched_bytes, int32_t partitions)
 {
     int64_t pause_ms = MAX(fetched_bytes * 1000 / PACE_BYTES_A_SECOND,
                            (int64_t)partitions / PACE_PARTITIONS_A_MS);

@@ -11,15 +11,15 @@ enum {
 };
 
 /* Zero is a new tail. */
-struct pace {
+struct pace_window {
     int32_t sent[PACE_ROUNDS_A_SECOND - 1]; /* in the last rounds */
 };
 
 /* How many records this round may send. backlog: the offsets that wait. 0: a
  * later round may send more of them, so that fewer are left out. */
-int32_t pace_allowance(const struct pace *pace, int64_t backlog);
+int32_t pace_allowance(const struct pace_window *pace, int64_t backlog);
 /* Ends a round. Returns the pause before the next one. */
-int pace_end_round(struct pace *pace, int32_t sent, int64_t fetched_bytes,
-                   int32_t partitions);
+int pace_end_round(struct pace_window *pace, int32_t sent,
+                   int64_t fetched_bytes, int32_t partitions);
 
 #endif

@@ -12,16 +12,16 @@ struct judge {
     struct promote_verdict verdict;
 };
 
-static struct str promote_text(const struct judge *p,
-                               const struct jsontree *row, const char *name)
+static struct str promote_get_text(const struct judge *p,
+                                   const struct jsontree *row, const char *name)
 {
     return jsontree_bytes(row, name, p->arena);
 }
 
 static struct str promote_key(const struct judge *p, const struct jsontree *row)
 {
-    struct str topic = promote_text(p, row, "topic");
-    struct str group = promote_text(p, row, "group");
+    struct str topic = promote_get_text(p, row, "topic");
+    struct str group = promote_get_text(p, row, "group");
 
     return str_is_null(group)
                ? topic
@@ -29,8 +29,8 @@ static struct str promote_key(const struct judge *p, const struct jsontree *row)
 }
 
 /* Adds one reason, unless the topic is not chosen. */
-static void promote_refuse(struct judge *p, struct str topic, const char *word,
-                           struct str reason)
+static void promote_add_refusal(struct judge *p, struct str topic,
+                                const char *word, struct str reason)
 {
     if (map_find(&p->chosen, topic) != NULL) {
         *ARRAY_PUSH_LEAN(p->arena, p->verdict.refusals, p->verdict.count) =
@@ -45,12 +45,12 @@ static void promote_judge_topic(struct judge *p, struct str topic,
     long long lag, partition;
 
     if (before == NULL || row == NULL || jsontree_number(row, "lag") < 0 ||
-        promote_text(p, before, "problem").len > 0 ||
-        promote_text(p, row, "problem").len > 0) {
+        promote_get_text(p, before, "problem").len > 0 ||
+        promote_get_text(p, row, "problem").len > 0) {
         struct str problem =
-            row == NULL ? STR_NULL : promote_text(p, row, "problem");
+            row == NULL ? STR_NULL : promote_get_text(p, row, "problem");
 
-        promote_refuse(
+        promote_add_refusal(
             p, topic, "waiting",
             problem.len > 0
                 ? problem
@@ -60,13 +60,14 @@ static void promote_judge_topic(struct judge *p, struct str topic,
     for (const struct jsontree *at = jsontree_member(row, "warnings")->first;
          at != NULL; at = at->next) {
         if (str_eq(jsontree_member(at, "severity")->text, STR_LIT("unsafe"))) {
-            promote_refuse(p, topic, "unsafe", promote_text(p, at, "problem"));
+            promote_add_refusal(p, topic, "unsafe",
+                                promote_get_text(p, at, "problem"));
         }
     }
     lag = jsontree_number(row, "lag");
     partition = jsontree_number(row, "open_transaction");
     if (lag != 0) {
-        promote_refuse(
+        promote_add_refusal(
             p, topic, "lag",
             arena_printf(
                 p->arena,
@@ -74,12 +75,12 @@ static void promote_judge_topic(struct judge *p, struct str topic,
                 lag));
     }
     if (jsontree_number(before, "ends") != jsontree_number(row, "ends")) {
-        promote_refuse(
+        promote_add_refusal(
             p, topic, "writes",
             STR_LIT("the source still gets records; stop its producers"));
     }
     if (partition >= 0) {
-        promote_refuse(
+        promote_add_refusal(
             p, topic, "transaction",
             arena_printf(p->arena,
                          "partition %lld has an open transaction at the "
@@ -91,7 +92,7 @@ static void promote_judge_topic(struct judge *p, struct str topic,
 static void promote_judge_group(struct judge *p, const struct jsontree *row)
 {
     const struct jsontree *before = map_find(&p->before, promote_key(p, row));
-    struct str member = promote_text(p, row, "member");
+    struct str member = promote_get_text(p, row, "member");
     const char *reason;
 
     if (!str_is_null(member)) {
@@ -101,10 +102,10 @@ static void promote_judge_group(struct judge *p, const struct jsontree *row)
                 .ptr;
     } else if (jsontree_member(row, "is_pending")->whole) {
         reason = "has pending offsets at the source; wait for their commit";
-    } else if (before == NULL || !str_eq(promote_text(p, before, "offsets"),
-                                         promote_text(p, row, "offsets"))) {
+    } else if (before == NULL || !str_eq(promote_get_text(p, before, "offsets"),
+                                         promote_get_text(p, row, "offsets"))) {
         reason =
-            str_is_null(pipeline_of_group(promote_text(p, row, "group")))
+            str_is_null(pipeline_of_group(promote_get_text(p, row, "group")))
                 ? "still commits at the source; stop its consumers"
                 : "still commits at the source; stop the topic's producers";
     } else if (!jsontree_member(row, "is_copied")->whole) {
@@ -112,9 +113,10 @@ static void promote_judge_group(struct judge *p, const struct jsontree *row)
     } else {
         return;
     }
-    promote_refuse(p, promote_text(p, row, "topic"), "group",
-                   arena_printf(p->arena, "\"%s\" %s",
-                                promote_text(p, row, "group").ptr, reason));
+    promote_add_refusal(p, promote_get_text(p, row, "topic"), "group",
+                        arena_printf(p->arena, "\"%s\" %s",
+                                     promote_get_text(p, row, "group").ptr,
+                                     reason));
 }
 
 /* While a coordinator moves, the source omits its groups without an error. */
@@ -124,11 +126,11 @@ static void promote_judge_lost_groups(struct judge *p, const struct map *after)
     void *row;
 
     for (size_t at = 0; map_next(&p->before, &at, &key, &row);) {
-        struct str group = promote_text(p, row, "group");
+        struct str group = promote_get_text(p, row, "group");
 
         if (!str_is_null(group) && map_find(after, key) == NULL) {
-            promote_refuse(
-                p, promote_text(p, row, "topic"), "group",
+            promote_add_refusal(
+                p, promote_get_text(p, row, "topic"), "group",
                 arena_printf(
                     p->arena,
                     "\"%s\" is no longer listed at the source; try again",
@@ -164,7 +166,7 @@ struct promote_verdict promote_judge(const struct promote_input *input,
 
         (void)map_put(&p.chosen, topic->name, &p);
         if (topic->state != NULL) {
-            promote_refuse(&p, topic->name, topic->state, topic->problem);
+            promote_add_refusal(&p, topic->name, topic->state, topic->problem);
         } else {
             promote_judge_topic(&p, topic->name, map_find(&after, topic->name));
         }

@@ -141,7 +141,7 @@ static struct str round_find_member(struct round *round,
                                     const struct round_group *group,
                                     const struct group_partition *part)
 {
-    const struct group_state *state = &group->theirs->state;
+    const struct described_group *state = &group->theirs->state;
     const struct describe_groups_response_described_group_member *member =
         part->member != NULL ? part->member : part->target;
 
@@ -169,7 +169,7 @@ enum round_verdict {
 
 /* Adds the offset to the commit if ours differs. */
 static enum round_verdict
-round_copy_offset(struct round *round, const struct group_state *here,
+round_copy_offset(struct round *round, const struct described_group *here,
                   const struct round_topic *topic,
                   const struct group_partition *part,
                   struct offset_commit_request_topic *commit)
@@ -304,7 +304,7 @@ void round_note_standing(struct round *round, struct round_topic *topic,
 static void round_copy_topic(struct round *round, struct round_group *group,
                              const struct group_partition *part)
 {
-    const struct group_state *state = &group->theirs->state;
+    const struct described_group *state = &group->theirs->state;
     struct offset_commit_request_topic commit = {.name = part->topic};
     struct round_topic *topic =
         round_find_read(round, part->topic, &commit.topic_id);
@@ -350,7 +350,7 @@ static void round_copy_topic(struct round *round, struct round_group *group,
 static bool round_send_commit(struct round *round, struct round_group *group,
                               struct client *client)
 {
-    const struct group_state *state = &group->theirs->state;
+    const struct described_group *state = &group->theirs->state;
     struct str name = group->theirs->name;
     enum err err = group->ours->err;
     struct why why;

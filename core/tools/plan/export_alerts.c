@@ -6,7 +6,7 @@
 #include "metadata/model/alerts_core.h"
 #include "tools/plan/literal.h"
 
-static void exported_write_lua(const struct alert_rule *rule, FILE *out)
+static void exported_write_alerts(const struct alert_rule *rule, FILE *out)
 {
     struct arena arena = {0};
 
@@ -43,7 +43,7 @@ void export_write_alerts(const struct export *export, bool is_json, FILE *out)
                      JSON_NUMBER("after_ms", rule->after_ms));
         } else {
             fputs(written++ == 0 ? "\nalerts = {\n" : "", out);
-            exported_write_lua(rule, out);
+            exported_write_alerts(rule, out);
         }
     }
     fputs(written > 0 ? "}\n" : "", out);

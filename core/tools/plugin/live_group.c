@@ -18,8 +18,8 @@ enum {
 
 /* Asks until the group is stable: only then are its subscriptions told. */
 static enum err live_group_await(struct client *client, struct str name,
-                                 struct arena *arena, struct group_state *state,
-                                 struct why *why)
+                                 struct arena *arena,
+                                 struct described_group *state, struct why *why)
 {
     int64_t deadline_ms = client_now_ms() + LIVE_GROUP_WAIT_MS;
 
@@ -206,7 +206,7 @@ enum err live_group_ask(struct client *client, struct str name,
                         struct arena *arena, struct live_group *out,
                         struct why *why)
 {
-    struct group_state state = {.partitions_count = 0};
+    struct described_group state = {.partitions_count = 0};
     enum err err = live_group_await(client, name, arena, &state, why);
 
     *out = (struct live_group){state.group, state.consumer == NULL,

@@ -20,13 +20,13 @@ enum client_kind {
 };
 enum { SETTINGS_MAX = 6 };
 
-struct setting {
+struct client_setting {
     const char *key;
     const char *value; /* NULL: left out */
 };
 
 struct setting_list {
-    struct setting items[SETTINGS_MAX];
+    struct client_setting items[SETTINGS_MAX];
 };
 
 static const struct {
@@ -234,7 +234,8 @@ static void settings_print_property(struct str text)
     }
 }
 
-static void settings_print_line(enum client_kind kind, struct setting setting)
+static void settings_print_line(enum client_kind kind,
+                                struct client_setting setting)
 {
     printf("%s=", setting.key);
     if (kind == CLIENT_JAVA) {

@@ -110,7 +110,7 @@ static void history_take_span(void *arg, const struct jsontree *row)
 }
 
 /* A broker without a console refuses history.chart. */
-static enum err history_list(struct history_live *live, struct why *why)
+static enum err history_list_series(struct history_live *live, struct why *why)
 {
     enum err err;
 
@@ -136,7 +136,7 @@ static enum err history_begin(void *own, void *arg,
 {
     struct history_live *live = arg;
     char time[PRINT_TIME_BYTES];
-    enum err err = history_list(live, why);
+    enum err err = history_list_series(live, why);
 
     *(struct history_scan *)own =
         (struct history_scan){live, scope, .points = ""};

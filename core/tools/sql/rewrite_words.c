@@ -100,7 +100,7 @@ void words_compare(struct rewrite *r, const struct term *term,
 
     while (text != NULL && at != NULL && *at != '\0' && !r->has_collation) {
         struct str word = arena_str(r->arena, str_sub(at, strcspn(at, " ")));
-        char *blank = strchr(word.ptr, '+');
+        char *blank = strchr((char *)word.ptr, '+');
 
         if (blank != NULL) {
             *blank = ' ';

@@ -184,7 +184,7 @@ static void sql_job_take(struct cli *cli, struct sql_job *job)
     job->rows_max = cli_number(cli, "rows", 1, INT64_MAX, SQL_ROWS_MAX);
 }
 
-static void sql_no_row(void *arg, const struct jsontree *row)
+static void sql_ignore_row(void *arg, const struct jsontree *row)
 {
     (void)arg;
     (void)row;
@@ -196,7 +196,7 @@ static void sql_ask_for_queries(struct cli *cli, const struct sql_job *job)
     struct sql_source source = sql_ask_source(job->folder);
 
     if (cli_check(cli, source.ask(source.arg, STR_LIT("{\"verb\":\"sync\"}"),
-                                  sql_no_row, NULL, &cli->why))) {
+                                  sql_ignore_row, NULL, &cli->why))) {
         verbs_disconnect(); /* the prompt forks for each query */
         cli_take_code(cli, sql_prompt_run(job));
     }

@@ -3,7 +3,7 @@
 #include "lib/fixture.h"
 
 /* Returns the records that the round sends. */
-static int32_t run_round(struct pace *pace, int64_t backlog)
+static int32_t run_round(struct pace_window *pace, int64_t backlog)
 {
     int32_t sent =
         (int32_t)MIN(backlog, (int64_t)pace_allowance(pace, backlog));
@@ -14,7 +14,7 @@ static int32_t run_round(struct pace *pace, int64_t backlog)
 
 static void a_busy_topic_gets_200_records_in_four_rounds(void **state)
 {
-    struct pace pace = {0};
+    struct pace_window pace = {0};
 
     (void)state;
     for (int i = 0; i < 12; i++) {
@@ -24,7 +24,7 @@ static void a_busy_topic_gets_200_records_in_four_rounds(void **state)
 
 static void a_steady_topic_below_the_limit_is_sent_at_once(void **state)
 {
-    struct pace pace = {0};
+    struct pace_window pace = {0};
 
     (void)state;
     for (int i = 0; i < 12; i++) {
@@ -34,7 +34,7 @@ static void a_steady_topic_below_the_limit_is_sent_at_once(void **state)
 
 static void a_burst_waits_instead_of_losing_records(void **state)
 {
-    struct pace pace = {0};
+    struct pace_window pace = {0};
 
     (void)state;
     assert_int_equal(run_round(&pace, 150), 150);
@@ -46,7 +46,7 @@ static void a_burst_waits_instead_of_losing_records(void **state)
 
 static void large_fetches_and_many_partitions_lengthen_the_pause(void **state)
 {
-    struct pace pace = {0};
+    struct pace_window pace = {0};
 
     (void)state;
     assert_int_equal(pace_end_round(&pace, 0, 8 << 20, 1), 2000);
