@@ -55,7 +55,7 @@ it: $(BIN) ## real clients against a real broker; SAN=... works
 crash: $(BIN) ## kill -9, failing disks, power cuts; ROUNDS=500; SAN=... works
 cluster: $(BIN) $(SHIMS) ## several brokers that fail, join and leave; SAN=... works
 web: $(BIN) ## the console in Chromium against real brokers
-house: $(ARCHIVES) ## what the pure objects may refer to
+house: ## what the pure objects may refer to
 $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run

@@ -19,7 +19,7 @@ RAFT := $(wildcard $(RAFT_DIR)/usr/lib/*/libraft.a $(RAFT_DIR)/usr/lib/libraft.a
 
 # Compiling.
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
-    -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes
+    -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wunused-const-variable
 # Our constants are enums, and some take part in floating-point arithmetic.
 WARN += $(if $(findstring clang,$(CC)),-Wno-enum-float-conversion)
 # A newer compiler has new warnings, which must not keep a user from the program.
@@ -87,7 +87,12 @@ $(OUT)/linked: $(filter %.a,$(LIBS))
 
 # Recipes.  The argument of `compile` and `link` has further flags.
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
-compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $< $(note_warnings)
+cc = $(CC) $(CFLAGS) $(TUNE) $(2) -MMD -MP -c -o $@ $(1) $(note_warnings)
+compile = $(call say,cc $<) $(call cc,$<,$(1))
+# Compiles the sources $(1) together, with the further flags $(2).  The warning finds
+# a static function that would get a later file's calls of an exported one.
+compile_unit = $(call say,cc $@) scripts/make/unit $(1) > $(@:.o=.c) && \
+    $(call cc,$(@:.o=.c),-iquote . -Wredundant-decls $(2))
 # An object that was built despite warnings has them in OBJECT.warnings.  With
 # -Werror only these objects are compiled again, so no warning is overlooked.
 note_warnings = $(if $(IS_STRICT),&& rm -f $@.warnings,2> $@.warnings; status=$$?; \

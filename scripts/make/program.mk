@@ -1,6 +1,7 @@
 # The objects of core/, their archives, and the program.  Sources are found by
-# wildcard.  Each sub-folder of core/ becomes an archive, so that a unit test
-# links only its own folder and the folders that it uses.
+# wildcard.  Each sub-folder of core/ is compiled as one unit, which halves the
+# compiler's work.  It also becomes an archive, so that a unit test links only its
+# own folder and the folders that it uses.
 
 # USES has a word FOLDER=:LOWER:LOWER... for each sub-folder of core/FLOORS,
 # with all folders that it uses, directly or not.
@@ -11,16 +12,12 @@ object = $(patsubst %.c,$(OBJ)/%.o,$(patsubst core/%,%,$(patsubst build/%,%,$(1)
 # The generated files that must exist before the C files of folder $(1) compile.
 generated_for = $(if $(filter base io/loop,$(1)),build/gen/base/errors.h,$(GEN_HEADERS))
 
-define FOLDER
-SRC_$(1) := $(sort $(wildcard core/$(1)/*.c)) $(GEN_$(1))
-$(OUT)/lib/$(1).a: $$(call object,$$(SRC_$(1)))
-$$(call object,$$(SRC_$(1))): | $(call generated_for,$(1))
-endef
-$(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
-ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
-
-$(call object,$(wildcard core/*.c)): | $(GEN_HEADERS)
-OBJECTS := $(call object,$(wildcard core/*.c) $(foreach f,$(FOLDERS),$(SRC_$(f))))
+# The files that work on each record or commit, or run plugins, get -O2.  The others
+# get -Og, which compiles in half the time.
+FAST_FILES := $(addsuffix /%,base wire io/loop io/net $(addprefix storage/,files producer wal log offline) \
+        cluster/rpc cluster/replica $(addprefix plugin/,lua format tm host view route render) \
+        server/queue server/api tools/client tools/sql tools/pipeline) \
+    $(addprefix gen/wire/,fetch mirror_append offset_commit share_acknowledge share_fetch wire_tables)
 
 # The program's link optimizes the files on the way of a Produce together.  With
 # all files, each link would take a minute.
@@ -36,7 +33,35 @@ HOT := $(addprefix base/,arena array budget map mem str) \
     $(addprefix plugin/route/,cut_core delivery homes lane_host lane_host_effects lane_effects_core \
         lane_admit_core lane_client_core lane_part_core linger_core receipt_core route) \
     $(addprefix server/api/,api authorize client_quota dispatch lookup produce produce_order)
-$(filter $(HOT:%=$(OBJ)/%.o),$(OBJECTS)): private TUNE += $(if $(LTO),$(LTO) -ffat-lto-objects)
+# The sources among $(2) that the patterns $(1) name.
+named = $(filter $(1:%=core/%.c) $(1:%=build/%.c),$(2))
+
+# unit NAME,SOURCES,FLAGS: makes the rule for $(OBJ)/NAME.o if it has sources, and returns that object.
+unit = $(if $(2),$(eval $(UNIT_RULE))$(OBJ)/$(1).o)
+define UNIT_RULE
+# A file that was moved here keeps its date, so the list of files is compared too.
+ifneq ($(patsubst %,"%",$(2)),$(filter "%",$(file < $(OBJ)/$(1).c)))
+$(OBJ)/$(1).o: compile-again
+endif
+$(OBJ)/$(1).o: $(2) scripts/make/unit
+	$$(call compile_unit,$(2),$(3))
+endef
+
+# A folder has a unit for each set of flags.  Sanitizers have only one set.
+define FOLDER
+$(eval SRC_$(1) := $(sort $(wildcard core/$(1)/*.c)) $(GEN_$(1)))
+$(eval hot := $(if $(SAN),,$(call named,$(HOT),$(SRC_$(1)))))
+$(eval fast := $(if $(SAN),,$(filter-out $(hot),$(call named,$(FAST_FILES),$(SRC_$(1))))))
+UNITS_$(1) := $(call unit,$(1)-hot,$(hot),$(if $(LTO),$(LTO) -ffat-lto-objects)) $(call unit,$(1)-fast,$(fast)) \
+    $(call unit,$(1),$(filter-out $(hot) $(fast),$(SRC_$(1))),$(if $(SAN),,-Og))
+$(OUT)/lib/$(1).a: $$(UNITS_$(1))
+$$(UNITS_$(1)): | $(call generated_for,$(1))
+endef
+$(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
+ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
+
+$(call object,$(wildcard core/*.c)): | $(GEN_HEADERS)
+OBJECTS := $(call object,$(wildcard core/*.c)) $(foreach f,$(FOLDERS),$(UNITS_$(f)))
 
 $(OUT)/stubs.o: scripts/make/stubs $(OBJECTS) $(OUT)/linked
 	@$< '$(LAZY)' $(OBJECTS) > $(@:.o=.s) && $(CC) -c -o $@ $(@:.o=.s)
@@ -50,9 +75,7 @@ $(BIN)-without-stubs: $(OBJECTS) $(OUT)/linked
 $(OUT)/lib/%.a:
 	@mkdir -p $(@D) && rm -f $@ && ar rcs $@ $^
 $(OBJ)/%.o: core/%.c
-	$(call compile)
-$(OBJ)/gen/%.o: build/gen/%.c
-	$(call compile)
+	$(call compile,-Og)
 -include $(shell find $(OBJ) -name '*.d' 2> /dev/null)
 
 # The last step of `make deb`.

@@ -30,6 +30,8 @@ endef
 $(foreach f,$(FOLDERS),$(eval $(call UNIT_FOLDER,$(f))))
 # The tests of logs check their files as `log check` does.
 $(call tests,unit/storage/log/*_test): $(OUT)/lib/storage/offline.a
+# This test replaces three functions of cluster/rpc.
+$(OUT)/unit/plugin/route/bundle_test: private LDFLAGS += -Wl,--allow-multiple-definition
 $(UNIT): $(OUT)/linked
 # Optimizing a unit test takes much longer than running it.
 $(OBJ)/tests/unit/%.o: tests/unit/%.c
@@ -50,36 +52,43 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 $(OUT)/%_shim.so: tests/%_shim.c
 	$(call say,ld $@) $(CC) $(filter-out -fsanitize%,$(CFLAGS:-fPIE=-fPIC)) -shared -o $@ $< -ldl
 
-# The objects of the files that the table $(1) changes, in the folder $(2).
+# planted NAME,BUGS: the units of the folders whose files the table BUGS changes, below
+# $(OBJ)/tests/NAME.  They take the place of the folders' archives.
 SIM_PLANT := tests/sim/plant.lua
-planted = $(patsubst %.c,$(2)/%.o,$(sort $(shell $(LUA) $(SIM_PLANT) $(1) 2> /dev/null)))
+planted = $(eval $(PLANT_RULE))$(call planted_units,tests/$(1),$(sort $(shell $(LUA) $(SIM_PLANT) $(2) 2> /dev/null)))
+planted_units = $(foreach f,$(sort $(patsubst %/,%,$(dir $(2)))),$(call unit,$(1)/$(f), \
+    $(foreach s,$(SRC_$(f)),$(if $(filter $(2:%=core/%),$(s)),$(s:core/%=$(OBJ)/$(1)/%),$(s))),-Wno-redundant-decls))
+define PLANT_RULE
+$(OBJ)/tests/$(1)/%.c: core/%.c $(SIM_PLANT) $(2) | $(GEN_HEADERS)
+	@mkdir -p $$(@D) && $(LUA) $(SIM_PLANT) $(2) $$*.c > $$@
+endef
 
-# These objects take the place of those in the archives.
-REPARTITION_BUGS := tests/sim/repartition_bugs.lua
-REPARTITION_PLANTED := $(call planted,$(REPARTITION_BUGS),$(OBJ)/tests/repartition)
-$(REPARTITION_PLANTED): | $(GEN_HEADERS)
-$(OBJ)/tests/repartition/%.c: core/%.c $(SIM_PLANT) $(REPARTITION_BUGS)
-	@mkdir -p $(@D) && $(LUA) $(SIM_PLANT) $(REPARTITION_BUGS) $*.c > $@
-$(OBJ)/tests/repartition/%.o: $(OBJ)/tests/repartition/%.c
-	$(call compile)
-$(OUT)/sim/repartition_world: $(REPARTITION_PLANTED)
+$(OUT)/sim/repartition_world: $(call planted,repartition,tests/sim/repartition_bugs.lua)
 
 # The world of whole brokers; see tests/sim/README.md.
 SIM_SYSTEM := $(call object,$(wildcard tests/sim/system/*.c))
 SIM_CLUSTER := $(call object,$(wildcard tests/sim/cluster/*.c))
-SIM_BUGS := tests/sim/cluster/bugs.lua
-SIM_PLANTED := $(call planted,$(SIM_BUGS),$(OBJ)/tests/planted)
-$(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | $(GEN_HEADERS)
-$(OBJ)/tests/planted/%.c: core/%.c $(SIM_PLANT) $(SIM_BUGS)
-	@mkdir -p $(@D) && $(LUA) $(SIM_PLANT) $(SIM_BUGS) $*.c > $@
-$(OBJ)/tests/planted/%.o: $(OBJ)/tests/planted/%.c
-	$(call compile)
+SIM_PLANTED := $(call planted,planted,tests/sim/cluster/bugs.lua)
+$(SIM_SYSTEM) $(SIM_CLUSTER): | $(GEN_HEADERS)
 $(OBJ)/tests/planted/program.o: tests/sim/system/link $(SIM_SYSTEM) $(SIM_PLANTED) \
     $(call object,$(wildcard core/*.c)) $(ARCHIVES) $(OUT)/linked
 	$(call say,ld $@) $< $@ '$(SIM_SYSTEM)' $(filter-out $(SIM_SYSTEM),$(filter %.o %.a,$^)) \
 	    $(filter %.a,$(call archives,$(call libs,$(LUA_PKG) libuv sqlite3 jansson $(if $(RAFT),,raft)))) $(RAFT)
 $(OUT)/sim/cluster_world: $(SIM_SYSTEM) $(SIM_CLUSTER) $(OBJ)/tests/planted/program.o
 $(OUT)/sim/cluster_world: private LDFLAGS += -no-pie
+
+# `make house` compiles these files alone: the pure ones and all that they may use,
+# and the older ones, which no linter compiles.
+ALONE := $(patsubst $(OBJ)/%,$(OBJ)/alone/%,$(call object,$(sort $(wildcard core/*/*_core.c core/*/*/*_core.c \
+    $(filter core/%.c,$(file < tests/lint/older.txt)) \
+    $(patsubst %,core/%.c,$(shell sed -n 's/^object //p' tests/house/core_symbols.txt 2> /dev/null))) \
+    $(GEN_base) $(patsubst %,build/%.c,$(filter gen/wire/%,$(file < tests/house/core_symbols.txt))))))
+house: $(ALONE)
+$(ALONE): | $(GEN_HEADERS)
+$(OBJ)/alone/%.o: core/%.c
+	$(call compile,-O0 -U_FORTIFY_SOURCE)
+$(OBJ)/alone/gen/%.o: build/gen/%.c
+	$(call compile,-O0 -U_FORTIFY_SOURCE)
 
 # The benchmarks' clients, which link librdkafka.
 LOADS := $(addprefix $(OUT)/bench/,load latency transactions)

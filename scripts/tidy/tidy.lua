@@ -3,8 +3,9 @@
 -- It fails on what must never be: a file or an include against core/FLOORS
 -- (folders.lua), an exported function that only tests call, a warning that
 -- clients can cause without a gate, a page that names a function or a file
--- (paths.lua) which does not exist, a cycle above its limit (layout.lua), and
--- an import from a Python test file (imports.lua).
+-- (paths.lua) which does not exist, a cycle above its limit (layout.lua), a
+-- static name that is not unique (statics.lua), and an import from a Python
+-- test file (imports.lua).
 -- Then it prints, as a guide that fails nothing, our sizes beside those of C
 -- code that reads well, and each place that is longer, or less explained, than
 -- nine tenths of it.
@@ -17,6 +18,7 @@ local folders = require("folders")
 local imports = require("imports")
 local layout = require("layout")
 local paths = require("paths")
+local statics = require("statics")
 
 local LIMIT = {
     c_lines = 1000, h_lines = 300, function_lines = 70, columns = 80,
@@ -515,6 +517,7 @@ end
 look_for_unused()
 paths.check(all_includes, fail)
 imports.check(fail)
+statics.check(sources, fail)
 local figures = layout.check(sources, listed, fail)
 for file in pairs(headers) do
     if not included[file] then note(file, 1, "no other file includes it") end

@@ -155,6 +155,42 @@ def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):
     assert "gcc -std=c11" in project.run("make", "run", "V=1", code=2)
 
 
+def test_an_error_in_a_unit_names_its_file_and_line(project):
+    write(project.root / "core/io/loop/a.c", "int fine;\n")
+    write(project.root / "core/io/loop/b.c", "\nint number = unknown;\n")
+    assert "core/io/loop/b.c:2:14: error" in project.run("make", code=2)
+
+
+def test_a_macro_ends_with_its_file(project):
+    write(project.root / "core/io/loop/a.c",
+          "#define SIZE 1\n#define TWICE(n) n + n\nint a = TWICE(SIZE);\n")
+    write(project.root / "core/io/loop/b.c", "enum { SIZE, TWICE };\n"
+          "#if defined(TWICE)\n#error leaked\n#endif\n")
+    project.run("make", "WERROR=1")
+
+
+def test_a_static_function_cannot_take_the_calls_of_another_file(project):
+    write(project.root / "core/io/loop/a.c",
+          "static int f(void) { return 1; }\nint (*a)(void) = f;\n")
+    write(project.root / "core/io/loop/b.c",
+          "int f(void);\nint (*b)(void) = f;\n")
+    assert "redundant-decls" in project.run("make", "WERROR=1", code=2)
+
+
+def test_a_file_that_moves_to_another_folder_is_compiled_there(project):
+    io = project.root / "core/io"
+    write(project.root / "core/FLOORS", "folder io | | loop net\n")
+    for name in "loop/stays", "loop/moves", "net/other":
+        write(io / f"{name}.c", f"int {name.split('/')[1]};\n")
+    project.run("make")
+    (io / "loop/moves.c").rename(io / "net/moves.c")
+    project.run("make")
+    found = project.run("nm", "-A", "build/obj/io/loop-fast.o",
+                        "build/obj/io/net-fast.o")
+    assert re.findall(r"(\w+)-fast.* moves", found) == ["net"]
+    project.run("make", "-q")
+
+
 WARNS = "static int unused;\n"
 
 
