@@ -13,6 +13,7 @@ include scripts/make/generate.mk
 include scripts/make/console.mk
 include scripts/make/program.mk
 include scripts/make/tests.mk
+include scripts/make/release.mk
 
 # Building and installing.
 .PHONY: all run install uninstall deb static wheel image

@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "base/must.h"
 #include "base/streams.h"
+#include "base/version.h"
 #include "server/broker/broker.h"
 #include "serve.h"
 #include "tools/cli/cli.h"
@@ -16,9 +17,12 @@
 #include "tools/pipeline/worker.h"
 #include "tools/mirror/mirror.h"
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <unistd.h>
+
+enum { VERSION_LINE_MAX = 128 };
 
 /* Before the first map is made. */
 static void main_seed_maps(void)
@@ -51,6 +55,7 @@ int main(int argc, char **argv)
     const struct help help = {.groups = groups,
                               .count = ARRAY_COUNT(groups),
                               .version = "tidemark " BROKER_VERSION};
+    char version[VERSION_LINE_MAX];
 
     main_hold_streams();
     streams_open();
@@ -74,8 +79,10 @@ int main(int argc, char **argv)
         help_print(&help, argv[2])) {
         return args_output(ARGS_DONE);
     }
+    (void)snprintf(version, sizeof(version), "%s (commit %s)", help.version,
+                   version_commit);
     return args_run(groups, ARRAY_COUNT(groups),
                     "tidemark: a broker for every Apache Kafka client, and "
                     "what it takes to use one.",
-                    "tidemark " BROKER_VERSION, argc, argv);
+                    version, argc, argv);
 }

@@ -5,4 +5,7 @@
 /* The second number is the feature level, STATE_SCHEMA_VERSION. */
 #define TIDEMARK_VERSION "0.11.0"
 
+/* The output of scripts/make/commit. Only the program is linked with it. */
+extern const char version_commit[];
+
 #endif

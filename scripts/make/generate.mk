@@ -9,6 +9,14 @@ GEN_base := build/gen/base/errors.c
 build/gen/base/%.h build/gen/base/%.c: schema/%.lua scripts/gen/errgen.lua
 	@mkdir -p $(@D) && $(LUA) scripts/gen/errgen.lua $< build/gen/base/$*
 
+# The file changes only with the commit.
+COMMIT_SOURCE := const char version_commit[] = "$(shell scripts/make/commit)";
+ifneq ($(COMMIT_SOURCE),$(shell cat build/gen/commit.c 2> /dev/null))
+.PHONY: build/gen/commit.c
+endif
+build/gen/commit.c:
+	@mkdir -p $(@D) && echo '$(COMMIT_SOURCE)' > $@
+
 # Only the wire generator knows the names of its files, so wire.mk sets GEN_wire.
 WIRE := $(sort $(wildcard schema/wire/*.wire schema/commands/*.wire))
 build/gen/wire.mk: scripts/gen/wiregen.lua scripts/gen/wireschema.lua $(WIRE)

@@ -118,6 +118,50 @@ def test_an_updated_archive_is_linked_again(project):
     assert b"the update" in (project.root / "build/tidemark").read_bytes()
 
 
+PRINTS_COMMIT = """#include <stdio.h>
+extern const char version_commit[];
+int main(void) { return printf("%s", version_commit) < 0; }
+"""
+
+
+def commit_all(tree):
+    """Returns the commit, as the program names it."""
+    shutil.copy(ROOT / ".gitattributes", tree.root)
+    write(tree.root / ".gitignore", "/build/\n")
+    tree.run("sh", "-ec", "git init -q; git add .; git -c user.name=a "
+             "-c user.email=a@example.com commit -q --allow-empty -m change")
+    return tree.run("git", "rev-parse", "HEAD")[:12]
+
+
+def test_a_new_commit_compiles_only_its_own_file(project):
+    write(project.root / "core/main.c", PRINTS_COMMIT)
+    assert project.run("make", "run").endswith("\nunknown")
+    for _ in range(2):
+        commit = commit_all(project)
+        assert project.run("make") == (
+            "cc build/gen/commit.c\nld build/tidemark\n")
+        assert project.run("make", "run") == commit
+    write(project.root / "plugins/new.lua", "")
+    assert project.run("make", "run").endswith(f"\n{commit}-modified")
+
+
+def test_an_archive_keeps_its_commit_inside_another_repository(tree):
+    commit = commit_all(tree)
+    tree.run("sh", "-ec", "git archive --prefix=old/ HEAD | tar x")
+    assert commit_all(tree) != commit
+    assert tree.run("old/scripts/make/commit") == f"{commit}\n"
+
+
+def test_a_clone_on_windows_has_the_same_bytes(tree):
+    """Its scripts build the image. Some inputs of the fuzzers have CRLF."""
+    shutil.copytree(ROOT / "tests/fuzz", tree.root / "tests/fuzz")
+    tree.run("git", "config", "--global", "core.autocrlf", "true")
+    commit_all(tree)
+    tree.run("git", "clone", "-q", ".", "clone")
+    for folder in "scripts", "tests":
+        tree.run("diff", "-rq", folder, f"clone/{folder}")
+
+
 def test_the_console_is_built_in_only_with_its_libraries(project):
     library = project.root / "library.js"
     web = project.root / "core/server/console/web"
@@ -360,12 +404,13 @@ def test_without_apt_pkg_config_names_the_missing_libraries(tree):
             write(tree.root / f"{name}.pc", pc_file(name, version))
 
     install("5.4.6", "lua", "libuv", "sqlite3", "libssl", "zlib", "liblz4",
-            "jansson", "cjose", "libpcre2-8", "libedit")
+            "jansson", "cjose", "libedit")
+    install("10.42", "libpcre2-8")
     install("0.15.0", "raft")
     said = tree.run("scripts/deps", code=1)
     assert re.findall(r"the (?:library|program) (\w+)", said) == [
         "libzstd", "snappy"]
-    install("1", "snappy", "libzstd")
+    install("1.5", "snappy", "libzstd")
     said = tree.run("scripts/deps", code=1)
     assert "no version >= 0.22.1" in said and "building 0.22.1" in said
     install("0.22.1", "raft")
