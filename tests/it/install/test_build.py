@@ -417,6 +417,26 @@ def test_without_apt_pkg_config_names_the_missing_libraries(tree):
     assert tree.run("scripts/deps") == ""
 
 
+@pytest.mark.parametrize("name, old, least", (
+    ("sqlite3", "3.37.2", "3.38.0"), ("libssl", "1.1.1w", "3.0.0"),
+    ("libuv", "1.24.1", "1.32.0"), ("libpcre2-8", "10.23", "10.30"),
+    ("libzstd", "1.3.8", "1.4.0")))
+def test_an_old_library_is_named_before_the_compiler_starts(
+        name, old, least, project):
+    shutil.copy(ROOT / "scripts/deps", project.root / "scripts")
+    project.mock("bin/apt-get", "exit 1")
+    project.mock("scripts/libraft", "true")
+    project.env["PKG_CONFIG_PATH"] = project.root
+    write(project.root / f"{name}.pc", pc_file(name, old))
+    for goal in "all", "deps", "run", "static":
+        said = project.run("make", goal, code=2)
+        assert f"{name} {old} is too old: Tidemark needs {least} " in said
+        assert "use the static program" in said
+    assert not (project.root / "build/obj").exists()
+    write(project.root / f"{name}.pc", pc_file(name, least))
+    assert project.run("make", "deps") == ""
+
+
 def pc_file(name, version):
     return f"Name: {name}\nDescription: -\nVersion: {version}\n"
 
