@@ -11,3 +11,9 @@ endif
 $(BIN) $(BIN)-without-stubs $(OBJ)/tests/planted/program.o: $(OBJ)/commit.o
 $(OBJ)/commit.o: build/gen/commit.c
 	$(call compile)
+
+ifneq ($(ALL_STATIC),)
+$(BIN) $(BIN)-without-stubs: $(OBJ)/find_object.o
+endif
+$(OBJ)/find_object.o: scripts/make/find_object.c
+	$(call compile)

@@ -4,7 +4,6 @@ It needs only the standard library, so a build downloads nothing from PyPI."""
 import base64
 import hashlib
 import os
-import platform
 import re
 import subprocess
 import sys
@@ -43,6 +42,23 @@ Summary: A broker for Apache Kafka's clients, with a pytest fixture
 License-Expression: {licences}
 Requires-Python: >=3.9
 Classifier: Framework :: Pytest
+Description-Content-Type: text/markdown
+"""
+DESCRIPTION = """
+Tidemark is an event broker that Apache Kafka's clients use unmodified. This
+package has the broker and its tools as the command `tidemark`. It needs no
+compiler, Java or container.
+
+With pytest, the fixture `tidemark` gives each test a new broker:
+
+```python
+def test_an_order_is_stored(tidemark):
+    tidemark.run("produce", "orders", "hello")
+    assert tidemark.run("consume", "orders", "--to", "end") == "hello\\n"
+```
+
+Your own clients connect to `tidemark.bootstrap_servers`. Without pytest, use
+`with tidemark.Broker() as broker:`.
 """
 WHEEL = """\
 Wheel-Version: 1.0
@@ -59,10 +75,9 @@ tidemark = tidemark.pytest_plugin
 """
 
 
-def read_package() -> dict[str, bytes]:
+def read_package(program: Path) -> dict[str, bytes]:
     """The program finds its plugins as it does after `make install`."""
-    files = {PROGRAM: (STATIC / "tidemark").read_bytes(),
-             "tidemark/py.typed": b""}
+    files = {PROGRAM: program.read_bytes(), "tidemark/py.typed": b""}
     for path in sorted(HERE.glob("tidemark/*.py")):
         files[f"tidemark/{path.name}"] = path.read_bytes()
     for pattern in ("plugins/*.lua", "plugins/lib/*.lua"):
@@ -75,7 +90,8 @@ def read_package() -> dict[str, bytes]:
 def licence_expression(notice: str) -> str:
     """A package that LICENCES lacks gets a reference to its part of NOTICE."""
     names = set(OWN_LICENCES)
-    for source in re.findall(r"^==== (\S+?)(?:-\d+)? \(= ", notice, re.M):
+    for source in re.findall(r"^==== (\S+?)(?:-\d+)?(?:-cross)? \(= ", notice,
+                             re.M):
         names.update([name for name, sources in LICENCES.items()
                       if source in sources.split()]
                      or ["LicenseRef-" + source.replace("+", "-")])
@@ -104,27 +120,35 @@ def needed_glibc(program: Path) -> tuple[int, int]:
     return max(found)
 
 
+def processor(program: Path) -> str:
+    """The program's own, because a release packs that of another machine."""
+    with program.open("rb") as file:
+        machine = int.from_bytes(file.read(20)[18:], "little")
+    return {62: "x86_64", 183: "aarch64"}.get(machine, os.uname().machine)
+
+
 def record_line(name: str, data: bytes) -> str:
     digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest())
     return f"{name},sha256={digest.decode().rstrip('=')},{len(data)}\n"
 
 
-def pack(folder: Path) -> Path:
+def pack(folder: Path, static: Path = STATIC) -> Path:
     """Writes the wheel of the program that `make static` has built."""
-    version = subprocess.check_output([STATIC / "tidemark", "--version"],
-                                      text=True).split()[1]
-    major, minor = needed_glibc(STATIC / "tidemark")
-    tag = f"py3-none-manylinux_{major}_{minor}_{platform.machine()}"
+    program = static / "tidemark"
+    version, = re.findall(r'#define TIDEMARK_VERSION "(.*)"',
+                          (ROOT / "core/base/version.h").read_text())
+    major, minor = needed_glibc(program)
+    tag = f"py3-none-manylinux_{major}_{minor}_{processor(program)}"
     info = f"tidemark-{version}.dist-info"
-    notice = (STATIC / "copyright").read_text(encoding="utf-8")
+    notice = (static / "copyright").read_text(encoding="utf-8")
     licences = read_licences(notice)
     metadata = METADATA.format(version=version,
                                licences=licence_expression(notice))
     metadata += "".join(f"License-File: {name}\n" for name in licences)
-    files = read_package() | {
+    files = read_package(program) | {
         f"{info}/licenses/{name}": text for name, text in licences.items()}
     files |= {
-        f"{info}/METADATA": metadata.encode(),
+        f"{info}/METADATA": (metadata + DESCRIPTION).encode(),
         f"{info}/WHEEL": WHEEL.format(tag=tag).encode(),
         f"{info}/entry_points.txt": ENTRY_POINTS}
     record = "".join(record_line(*item) for item in files.items())
@@ -159,4 +183,4 @@ def build_sdist(sdist_directory: str,
 
 
 if __name__ == "__main__":
-    print(f"to install it: pip install {pack(Path(sys.argv[1]))}")
+    print(f"to install it: pip install {pack(*map(Path, sys.argv[1:]))}")

@@ -162,6 +162,16 @@ def test_a_clone_on_windows_has_the_same_bytes(tree):
         tree.run("diff", "-rq", folder, f"clone/{folder}")
 
 
+def test_exceptions_need_no_symbol_of_glibc_2_35(tree):
+    write(tree.root / "a.cc", "int main() { try { throw 7; } "
+                              "catch (int code) { return code; } }")
+    tree.run("gcc", "-D_GNU_SOURCE", "-c", "scripts/make/find_object.c")
+    tree.run("g++", "-static-libgcc", "-static-libstdc++", "a.cc",
+             "find_object.o")
+    tree.run("./a.out", code=7)
+    assert "_dl_find_object" not in tree.run("nm", "-D", "a.out")
+
+
 def test_the_console_is_built_in_only_with_its_libraries(project):
     library = project.root / "library.js"
     web = project.root / "core/server/console/web"

@@ -1,6 +1,7 @@
 """The Python wheel, installed with pip and used outside the checkout."""
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -43,6 +44,9 @@ def check_licences_and_tag(info):
     symbols = run(info.parent, "objdump", "-T", "tidemark/bin/tidemark")
     minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", symbols)))
     assert f"-manylinux_2_{minor}_" in (info / "WHEEL").read_text()
+    # A newer system's libraries have newer symbols.
+    if platform.libc_ver()[1] == "2.36":
+        assert minor == 34
 
 
 def test_a_source_distribution_is_refused():
@@ -57,7 +61,10 @@ def test_the_guide_and_the_tests_of_a_user(tmp_path):
     install(tmp_path, ROOT / "scripts/package/python")
     run(tmp_path, "make", "-C", ROOT, "wheel")
     install(tmp_path, *ROOT.glob("build/tidemark-*.whl"))
-    check_licences_and_tag(*tmp_path.glob("site/*.dist-info"))
+    info, = tmp_path.glob("site/*.dist-info")
+    check_licences_and_tag(info)
+    example, = blocks((info / "METADATA").read_text(), "python")
+    (tmp_path / "test_description.py").write_text(example)
     assert "libssl" not in run(tmp_path, "ldd", "site/tidemark/bin/tidemark")
 
     plugin, topic = blocks(page("README.md"), "lua")[:2]
@@ -68,7 +75,7 @@ def test_the_guide_and_the_tests_of_a_user(tmp_path):
         (tmp_path / code.split()[1]).write_text(code)
     shutil.copy(pathlib.Path(__file__).parent / "wheel_user/cases.py",
                 tmp_path / "test_cases.py")
-    assert " 16 passed" in run(tmp_path, sys.executable, "-m", "pytest",
+    assert " 17 passed" in run(tmp_path, sys.executable, "-m", "pytest",
                                "--timeout=120", "--strict-markers")
     assert run(tmp_path, sys.executable, "shared.py").startswith("127.0.0.1:")
     assert list(tmp_path.glob("tidemark-*")) == []
