@@ -15,8 +15,7 @@ UNIT := $(filter $(if $(T),$(OUT)/unit/$(T)_test $(OUT)/unit/$(T)/%,%),$(ALL_UNI
 # Under sanitizers, base/base leaves out a check and the others are slow.
 PLAIN_UNIT := base/base metadata/state/state metadata/db/db io/net/conn \
     plugin/lua/evaluate plugin/host/plugin_attack storage/log/log_compact \
-    storage/log/log_injury storage/log/log_repair storage/log/log_threads \
-    wire/compress
+    storage/log/log_threads wire/compress
 ifneq ($(filter-out 0,$(FAST)),)
 UNIT := $(filter-out $(if $(SAN),$(PLAIN_UNIT:%=$(OUT)/unit/%_test)),$(UNIT))
 endif
