@@ -92,7 +92,7 @@ compile = $(call say,cc $<) $(call cc,$<,$(1))
 # Compiles the sources $(1) together, with the further flags $(2).  The warning finds
 # a static function that would get a later file's calls of an exported one.
 compile_unit = $(call say,cc $@) scripts/make/unit $(1) > $(@:.o=.c) && \
-    $(call cc,$(@:.o=.c),-iquote . -Wredundant-decls $(2))
+    $(call cc,$(@:.o=.c),-iquote . -fmacro-prefix-map=./= -Wredundant-decls $(2))
 # An object that was built despite warnings has them in OBJECT.warnings.  With
 # -Werror only these objects are compiled again, so no warning is overlooked.
 note_warnings = $(if $(IS_STRICT),&& rm -f $@.warnings,2> $@.warnings; status=$$?; \
