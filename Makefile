@@ -38,7 +38,7 @@ image: ## the container image localhost/tidemark, with Docker or Podman; BASE=IM
 test: ## unit tests, and each feature with a real client; closes with N passed, N failed
 	+@scripts/deps build test && tests/lib/gate quick
 test-more: ## every other behaviour once: linters, ASan, Java, Go, Node.js, Chromium
-test-all: ## both, with whole matrices, every kill point and all sanitizer runs
+test-all: ## both, with whole matrices, every kill point and all sanitizer runs; resumes after a failure
 test-more test-all:
 	+@scripts/deps build test && tests/lib/gate $(@:test-%=%)
 
@@ -52,17 +52,19 @@ unit: ## the unit tests; T=storage or T=storage/log/segment: these, ONLY=NAME: t
 	$(MAKE) -ks $(UNIT) || broken=1; BROKEN=$$broken tests/lib/unit $(UNIT)
 sim: ## simulated worlds; SEEDS=N each or MINUTES=N, SEED=N [T=log] tells one as it happens
 golden: ## the wire against bytes of Kafka's own classes
-it: $(BIN) ## real clients against a real broker; SAN=... works
+it: $(BIN) ## real clients against a real broker; T=SUBJECT, SAN=... work
 crash: $(BIN) ## kill -9, failing disks, power cuts; ROUNDS=500; SAN=... works
 cluster: $(BIN) $(SHIMS) ## several brokers that fail, join and leave; SAN=... works
 web: $(BIN) ## the console in Chromium against real brokers
 house: ## what the pure objects may refer to
 $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):
-	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
+	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run $(if $(filter it crash cluster web,$@),$(T))
 
 # Tests outside the gate.
-.PHONY: chaos damage-test on-call-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test arm64-test
+.PHONY: unreached chaos damage-test on-call-test upgrade-test json-schema-suite bench it-san fuzz debian package-test container-test arm64-test
+unreached: ## the refusals in changed C files that no test reaches; BASE=COMMIT or F=FILE; T=it/SUBJECT
+	+@tests/lib/unreached.py '$(or $(BASE),HEAD)' '$(F)' '$(T)'
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N PROGRAM=FILE
 	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \

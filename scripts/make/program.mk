@@ -33,6 +33,8 @@ HOT := $(addprefix base/,arena array budget map mem str) \
     $(addprefix plugin/route/,cut_core delivery homes lane_host lane_host_effects lane_effects_core \
         lane_admit_core lane_client_core lane_part_core linger_core receipt_core route) \
     $(addprefix server/api/,api authorize client_quota dispatch lookup produce produce_order)
+# `make unreached` builds from marked copies of some sources, below its $(OUT).
+or_copies = $(foreach s,$(1),$(or $(wildcard $(OUT)/$(s)),$(s)))
 # The sources among $(2) that the patterns $(1) name.
 named = $(filter $(1:%=core/%.c) $(1:%=build/%.c),$(2))
 
@@ -49,7 +51,7 @@ endef
 
 # A folder has a unit for each set of flags.  Sanitizers have only one set.
 define FOLDER
-$(eval SRC_$(1) := $(sort $(wildcard core/$(1)/*.c)) $(GEN_$(1)))
+$(eval SRC_$(1) := $(call or_copies,$(sort $(wildcard core/$(1)/*.c))) $(GEN_$(1)))
 $(eval hot := $(if $(SAN),,$(call named,$(HOT),$(SRC_$(1)))))
 $(eval fast := $(if $(SAN),,$(filter-out $(hot),$(call named,$(FAST_FILES),$(SRC_$(1))))))
 UNITS_$(1) := $(call unit,$(1)-hot,$(hot),$(if $(LTO),$(LTO) -ffat-lto-objects)) $(call unit,$(1)-fast,$(fast)) \

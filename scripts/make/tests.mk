@@ -29,8 +29,8 @@ endef
 $(foreach f,$(FOLDERS),$(eval $(call UNIT_FOLDER,$(f))))
 # The tests of logs check their files as `log check` does.
 $(call tests,unit/storage/log/*_test): $(OUT)/lib/storage/offline.a
-# This test replaces three functions of cluster/rpc.
-$(OUT)/unit/plugin/route/bundle_test: private LDFLAGS += -Wl,--allow-multiple-definition
+# These replace functions of a lower folder, whose unit is linked all the same.
+$(OUT)/unit/plugin/route/bundle_test $(OUT)/fuzz/http_document: private LDFLAGS += -Wl,--allow-multiple-definition
 $(UNIT): $(OUT)/linked
 # Optimizing a unit test takes much longer than running it.
 $(OBJ)/tests/unit/%.o: tests/unit/%.c
@@ -45,7 +45,8 @@ FUZZERS := $(filter $(OUT)/fuzz/%,$(PROGRAMS))
 SHIMS := $(addsuffix .so,$(call tests,*/*_shim))
 $(PROGRAMS): $(OUT)/linked
 $(PROGRAMS): $(OUT)/%: $(OBJ)/tests/%.o
-$(FUZZERS): LDFLAGS += -fsanitize=fuzzer
+# Without libFuzzer, a fuzzer gets main() from tests/lib/fuzz_main.c.
+$(FUZZERS): LDFLAGS += $(if $(findstring fuzzer,$(SAN)),-fsanitize=fuzzer)
 $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 	$(call link)
 $(OUT)/%_shim.so: tests/%_shim.c
@@ -100,7 +101,7 @@ build/released/%/build/tidemark:
 	+@tests/cluster/build-released $*
 
 # Steps of the gate, of `make bench` and of `make fuzz`.
-.PHONY: test-tools test-downloads unit-programs bench-programs fuzzers
+.PHONY: test-tools test-downloads unit-programs bench-programs fuzzers fuzz-seeds
 test-tools: $(BIN) $(SHIMS)
 test-downloads:
 ifeq ($(GATE),quick)
@@ -109,8 +110,10 @@ else
 	@scripts/deps test-more lint && tests/it/setup && tests/it/setup web && \
 	    tests/it/setup-configs && tests/it/setup-libraft && tests/lint/run --setup
 endif
-unit-programs: $(UNIT)
+unit-programs: $(UNIT) $(if $(filter address%,$(SAN)),$(FUZZERS))
 	$(check_plain_unit)
 bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(LOADS) $(OUT)/crash/slow_shim.so
 fuzzers: $(filter $(OUT)/fuzz/$(or $(T),%),$(FUZZERS))
 	@tests/lib/fuzz $(or $(S),60) $^
+fuzz-seeds: $(FUZZERS)
+	@tests/lib/fuzz-seeds $^

@@ -245,6 +245,51 @@ def test_a_file_that_moves_to_another_folder_is_compiled_there(project):
     project.run("make", "-q")
 
 
+GUARDS = """#include <signal.h>
+enum { ERR_NONE, ERR_SMALL, ERR_LARGE };
+static void number_refuse(const char *why) { (void)why; }
+int check(int n, int err);
+int check(int n, int err)
+{
+    if (err) {
+        return err;
+    }
+    if (n == 0) {
+        return 7;
+    }
+    if (n == 1) {
+        number_refuse("a comment /* or an ERR_CODE ) in a text");
+        raise(SIGKILL);
+    }
+    if (n == 2) {
+        number_refuse("two");
+        return 7;
+    }
+    return n < 5 ? ERR_SMALL : ERR_NONE;
+}
+"""
+
+
+def test_make_unreached_lists_the_refusals_that_no_test_reached(project):
+    write(project.root / "core/io/loop/check.c", GUARDS)
+    write(project.root / "core/main.c", "int check(int n, int err);\n"
+          "int main(int n, char **words) { (void)words; return check(n, 0); }")
+    (project.root / "tests/lib").mkdir(parents=True)
+    shutil.copy(ROOT / "tests/lib/unreached.py", project.root / "tests/lib")
+    project.mock("tests/it/run", '"$TIDEMARK" "$@"; "$TIDEMARK"; true')
+
+    def unreached(tests):
+        said = project.run("make", "unreached", "F=core/io/loop/check.c",
+                           f"T={tests}")
+        assert said.endswith(" of 4 refusals\n")
+        return re.findall(r"^core/io/loop/check.c:(\d+): ", said, re.M)
+
+    assert unreached("it") == ["11", "18", "21"]
+    assert unreached("it/subject") == ["11", "21"]
+    assert "does not begin with a part" in project.run(
+        "make", "unreached", "F=core/io/loop/check.c", "T=groups", code=2)
+
+
 WARNS = "static int unused;\n"
 
 

@@ -198,8 +198,9 @@ TARGETS = "quick", "more", "all"
 def run_gate(folder, target, it=GOOD_IT, more=""):
     """The gate over parts of one test each. `it` is the recipe of that part,
     and `more` has other rules."""
-    (folder / "tests/lib").mkdir(parents=True)
-    shutil.copy(LIB / "gate", folder / "tests/lib")
+    (folder / "tests/lib").mkdir(parents=True, exist_ok=True)
+    for name in "gate", "cpu_time.py":
+        shutil.copy(LIB / name, folder / "tests/lib")
     (folder / "Makefile").write_text(
         f".DEFAULT:\n\t@echo $@ $(SAN) $(GATE) $(FAST) $(SEEDS) >> made; "
         f"{PASSED}\n"
@@ -214,7 +215,7 @@ def run_gate(folder, target, it=GOOD_IT, more=""):
 
 
 @pytest.mark.parametrize("target,total", [
-    ("quick", 10), ("more", 9), ("all", 14)])
+    ("quick", 10), ("more", 10), ("all", 15)])
 def test_the_closing_table_lists_each_repeat(tmp_path, target, total):
     done = run_gate(
         tmp_path, target, TABLE.format(5) + "echo repeated: a: why; " + PASSED)
@@ -233,15 +234,60 @@ def test_the_closing_table_names_each_failure(tmp_path, line):
 @pytest.mark.parametrize("target,made", [
     ("quick", "cluster quick 1, crash quick 1, golden quick 1, house quick 1, "
      "sim 1 10, tidy quick 1, unit quick 1"),
-    ("more", "cluster more 1, crash more 1, lint more 1, sim 11 50, "
+    ("more", "cluster more 1, crash more 1, "
+     "fuzz-seeds address,undefined more 1, lint more 1, sim 11 50, "
      "unit address,undefined more 1, web more 1"),
-    ("all", "cluster 0, crash 0, golden 0, house 0, lint 0, sim, tidy 0, "
+    ("all", "cluster 0, crash 0, fuzz-seeds address,undefined 0, golden 0, "
+     "house 0, lint 0, sim, tidy 0, "
      "unit 0, unit address,undefined 0, unit thread 0, web 0")], ids=TARGETS)
 def test_each_target_runs_its_parts_once(tmp_path, target, made):
     run_gate(tmp_path, target)
     assert made == ", ".join(sorted(
         line for line in (tmp_path / "made").read_text().splitlines()
         if not line.startswith(("test-", "unit-programs", "Makefile"))))
+
+
+def test_test_all_resumes_with_the_parts_that_have_not_passed(tmp_path):
+    def parts_run(*changed, does_web_pass=False):
+        for name in changed:
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / name).touch()
+        (tmp_path / "made").write_text("")
+        done = run_gate(tmp_path, "all", more=(
+            f"web:\n\t@echo web >> made; {PASSED}; test -e mended\n"))
+        assert done.stdout.endswith(
+            f"\n15 passed, {int(not does_web_pass)} failed\n"), done.stdout
+        made = (tmp_path / "made").read_text()
+        return set(re.findall("^(crash|cluster|lint|web)", made, re.M))
+
+    every = {"crash", "cluster", "lint", "web"}
+    assert parts_run() == every
+    assert parts_run() == {"web"}
+    assert parts_run("tests/crash/test_a.py") == {"crash", "lint", "web"}
+    assert parts_run("tests/crash/conftest.py") == every
+    assert parts_run("core/a.c") == every
+    assert parts_run("mended", does_web_pass=True) == {"web"}
+    assert parts_run(does_web_pass=True) == every
+
+
+@pytest.mark.parametrize("target", ["quick", "more"])
+def test_the_targets_of_ci_keep_no_result(tmp_path, target):
+    for _ in range(2):
+        run_gate(tmp_path, target, "false")
+    assert (tmp_path / "made").read_text().count("cluster") == 2
+
+
+BUSY = """import time
+while time.process_time() < 2: pass
+"""
+
+
+def test_a_parts_cpu_time_includes_the_processes_that_left_it(tmp_path):
+    """As a broker does. `cat` waits for its end, and is not its parent."""
+    (tmp_path / "busy.py").write_text(BUSY)
+    done = run_gate(tmp_path, "quick", (
+        f"(sh -c '{sys.executable} busy.py; true' &) | cat; {GOOD_IT}"))
+    assert int(re.search(r"\nit .* (\d+) s of CPU", done.stdout)[1]) >= 2
 
 
 @pytest.mark.parametrize("it", [
@@ -307,3 +353,47 @@ def test_the_runner_fails_for_a_test_that_does_not_exist(tmp_path, args, said):
     done = run(tmp_path, "tests/it/run", *args)
     assert done.returncode != 0 and said in done.stderr
     assert done.stdout == "0 passed, 1 failed\n"
+
+
+def test_a_c_file_is_linted_again_only_after_a_change(tmp_path):
+    shutil.copytree(ROOT / "tests/lint", tmp_path / "tests/lint")
+    shutil.copy(ROOT / ".clang-tidy", tmp_path)
+    for folder in "build/lint", "core", "bin":
+        (tmp_path / folder).mkdir(parents=True)
+    subprocess.run([ROOT / "tests/lint/run", "--setup"], check=True)
+    for path in (ROOT / "build/lint").iterdir():
+        if path.name != "passed":
+            (tmp_path / "build/lint" / path.name).symlink_to(path)
+    (tmp_path / "bin/cppcheck").write_text(
+        '#!/bin/sh\n[ "$1" = --version ] || touch linted')
+    (tmp_path / "bin/cppcheck").chmod(0o755)
+    (tmp_path / "core/a.c").write_text(
+        '#include "a.h"\nint a(void) { return 1 / SIZE; }\n')
+    (tmp_path / "core/a.h").write_text('#include "b.h"\n')
+
+    def lint(size, **env):
+        (tmp_path / "core/b.h").write_text(f"#define SIZE {size}\n")
+        (tmp_path / "linted").unlink(missing_ok=True)
+        done = run(tmp_path, "tests/lint/run", "core/a.c",
+                   PATH=f"{tmp_path}/bin:{os.environ['PATH']}", **env)
+        return done.stdout.splitlines()[-1], (tmp_path / "linted").exists()
+
+    assert lint(1) == ("1 passed, 0 failed", True)
+    assert lint(1) == ("1 passed, 0 failed", False)
+    assert lint(1, FAST="1") == ("1 passed, 0 failed", True)
+    for _ in range(2):  # the analyzer's finding, also with FAST=1
+        assert lint(0, FAST="1")[0] == "0 passed, 1 failed"
+
+
+def test_a_fuzzer_that_fails_on_a_seed_fails_the_gate(tmp_path):
+    (tmp_path / "tests/fuzz/x").mkdir(parents=True)
+    (tmp_path / "x.c").write_text(
+        "int LLVMFuzzerTestOneInput(char *data, long bytes)"
+        "{ if (bytes == 3) __builtin_trap(); return 0; }"
+        "void must_fail(void) {}")
+    subprocess.run(["gcc", f"-I{ROOT}/core", "-ox", "x.c", LIB / "fuzz_main.c"],
+                   cwd=tmp_path, check=True)
+    for seed, total in ("ok", "1 passed, 0"), ("bad", "0 passed, 1"):
+        (tmp_path / "tests/fuzz/x" / seed).write_text(seed)
+        done = run(tmp_path, LIB / "fuzz-seeds", "./x")
+        assert done.stdout.endswith(f"{total} failed\n")
