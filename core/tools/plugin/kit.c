@@ -1,6 +1,7 @@
 /* kit.c - a plugin's file, loaded for the verbs that try it. */
 #include "plugin/attach/runner.h"
 #include "base/mem.h"
+#include "config/settings/machine.h"
 #include "tools/cli/print.h"
 #include "tools/plugin/kit.h"
 #include "plugin/host/message.h"
@@ -71,6 +72,33 @@ enum err kit_find(struct kit *kit, const char *operand, struct why *why)
                              &kit->arena, &kit->files, why);
 }
 
+enum err kit_read_config(const struct args *args, struct settings **out,
+                         char **report)
+{
+    struct settings_input input = {
+        .config_path = args_has(args, "config") ? args_value(args, "config")
+                                                : settings_default_path(),
+        .machine_bytes = machine_memory_bytes(""),
+        .skips_broken_plugins = true,
+        .skips_plugin_checks = true};
+
+    return settings_load(&input, out, report);
+}
+
+int32_t kit_read_time_factor(const struct args *args)
+{
+    struct settings *settings;
+    char *report;
+    int32_t factor = 1;
+
+    if (!kit_read_config(args, &settings, &report)) {
+        factor = settings->limits.plugin_time_factor;
+        settings_free(settings);
+    }
+    mem_free(report);
+    return factor;
+}
+
 enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                   struct why *why)
 {
@@ -80,6 +108,7 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .topic = kit->topic,
                                .partitions = partitions,
                                .generation = 1,
+                               .time_factor = kit->time_factor,
                                .kind = PLUGIN_ANY_KIND,
                                .is_check = str_is_null(options),
                                .splits_lists = !kit->is_sent,
@@ -93,9 +122,6 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
         runner_specify(stage, kit->settings->limits.plugin_memory_bytes, &spec);
         spec.node_id = kit->settings->node.id;
         spec.splits_lists = options.ptr != kit->declared->spec.options.ptr;
-    }
-    if (kit->settings != NULL) {
-        spec.time_factor = kit->settings->limits.plugin_time_factor;
     }
     if (str_is_null(spec.topic) && spec.kind != PLUGIN_ASSIGNOR) {
         spec.topic = STR_LIT("test");

@@ -20,10 +20,11 @@ struct kit {
     struct plugin_program *program; /* NULL: not loaded */
     struct plugin *plugin;          /* NULL: not started */
     /* May be set before kit_load(). */
-    struct str topic; /* for init(); null: "test" */
-    bool logs_all;    /* as in struct plugin_spec */
-    bool is_sent;     /* its options are not from a command line */
-    const struct settings *settings;        /* NULL: the default limits */
+    struct str topic;    /* for init(); null: "test" */
+    bool logs_all;       /* as in struct plugin_spec */
+    bool is_sent;        /* its options are not from a command line */
+    int32_t time_factor; /* as in struct plugin_spec */
+    const struct settings *settings;        /* NULL: the default memory */
     const struct settings_plugin *declared; /* in the settings, or NULL */
     struct attachment attachment;           /* its settings */
 };
@@ -38,6 +39,12 @@ struct str kit_plugin_of(struct arena *arena, const char *operand);
  * Errors: those of plugin_files_find(). */
 MUST_USE enum err kit_find(struct kit *kit, const char *operand,
                            struct why *why);
+/* Reads the config without running its plugins, and prints no faults.
+ * Errors, out and report: as for settings_load(). */
+MUST_USE enum err kit_read_config(const struct args *args,
+                                  struct settings **out, char **report);
+/* limits.plugin_time_factor of the config; 1 if the config has faults. */
+int32_t kit_read_time_factor(const struct args *args);
 /* Compiles and checks it. options: a JSON object; null: nobody has chosen them,
  * and the plugin is not going to be started.
  * Errors: those of plugin_program_new(); kit->complaints or why say what is

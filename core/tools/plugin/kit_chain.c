@@ -370,6 +370,7 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
     struct why why = {{0}};
     struct str options = STR_NULL;
     int code = kit_chain_check(chain, args, &options);
+    int32_t time_factor;
 
     if (code != ARGS_DONE) {
         return code;
@@ -397,7 +398,11 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
         kit_chain_find_view(chain) == NULL) {
         kit_chain_add_checks(chain, decide);
     }
+    time_factor = chain->settings != NULL
+                      ? chain->settings->limits.plugin_time_factor
+                      : kit_read_time_factor(args);
     for (int32_t i = 0; i < chain->count; i++) {
+        chain->kits[i].time_factor = time_factor;
         chain->kits[i].topic = chain->topic;
         chain->kits[i].logs_all = chain->logs_all;
         chain->kits[i].settings = chain->settings;

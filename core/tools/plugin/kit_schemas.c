@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "config/plan/subjects_write.h"
-#include "config/settings/machine.h"
+#include "tools/plugin/kit.h"
 
 /* Declared schemas get higher ids. With 1, 2 and 3, a record that was copied
  * from a cluster would be decoded with the wrong schema. */
@@ -41,16 +41,10 @@ static void kit_schemas_register(struct kit_schemas *schemas,
 static void kit_schemas_read(struct kit_schemas *schemas,
                              const struct args *args)
 {
-    struct settings_input input = {
-        .config_path = args_has(args, "config") ? args_value(args, "config")
-                                                : settings_default_path(),
-        .machine_bytes = machine_memory_bytes(""),
-        .skips_broken_plugins = true,
-        .skips_plugin_checks = true};
     struct settings *settings;
     char *report;
 
-    if (settings_load(&input, &settings, &report)) {
+    if (kit_read_config(args, &settings, &report)) {
         schemas->faults = arena_str(args->arena, str_of(report));
     } else {
         kit_schemas_register(schemas, settings, args->arena);

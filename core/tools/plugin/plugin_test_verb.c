@@ -84,6 +84,7 @@ static void test_one(struct test_job *job, struct kit *kit)
 {
     struct trial_spec spec = {.plugin = {.topic = STR_LIT("test"),
                                          .generation = 1,
+                                         .time_factor = kit->time_factor,
                                          .logs_all = true,
                                          .kind = PLUGIN_ANY_KIND},
                               .decoder = job->decoder};
@@ -124,11 +125,12 @@ int plugin_verb_test(const struct args *args)
     struct test_job job = {.json = args_has(args, "json")};
     struct cli cli = {.args = args};
     struct kit_schemas schemas;
+    int32_t time_factor = kit_read_time_factor(args);
 
     job.decoder = kit_schemas_open(&schemas, args, NULL, STR_LIT("test"));
     trace_level_set(TRACE_DEBUG);
     for (size_t i = 0; i < args->operand_count; i++) {
-        struct kit kit = {.program = NULL};
+        struct kit kit = {.time_factor = time_factor};
         struct why why = {{0}};
 
         if (test_is_done(args, i)) {
