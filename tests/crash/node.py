@@ -20,7 +20,7 @@ ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "it" / "lib"))
 
 import power  # noqa: E402
-from suite import check_port  # noqa: E402
+from suite import AMPLE_PLUGIN_TIME, check_port  # noqa: E402
 from waiting import until  # noqa: E402
 from wire import Closed, Connection  # noqa: E402
 
@@ -124,7 +124,9 @@ class Node:
             env["ASAN_OPTIONS"] = "detect_leaks=0"
         env = {k: str(v) for k, v in preloading(env, self.program).items()}
         args = [*before, self.program, "serve"]
-        for name, value in self.settings.items():
+        # An older release does not know that setting.
+        ample = AMPLE_PLUGIN_TIME if self.program == PROGRAM else {}
+        for name, value in (ample | self.settings).items():
             args += ["--set", f"{name}={value}"]
         with open(self.log, "ab") as out:
             self.process = subprocess.Popen(

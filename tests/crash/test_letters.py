@@ -15,6 +15,7 @@ from records import batch, batches, on_disk
 from registries import AdminRegistry, framed, record
 from short_run import ShortRun
 from sifting import stored_batches, write_plugins
+from suite import REAL_PLUGIN_TIME
 from waiting import until
 
 POLICY_VIOLATION, OUT_OF_ORDER = 44, 45
@@ -74,6 +75,7 @@ def test_a_retry_keeps_the_verdicts_of_a_replaced_plugin(node, before, after,
 
 
 def test_a_retry_through_a_slow_plugin_takes_turns(node):
+    node.settings |= REAL_PLUGIN_TIME
     producer = leave_only_a_receipt(node, "1", LargeSplitter)
     write_plugins(node.folder / "plugins", sift=letters.script().replace(
         "  local n =", "  for _ = 1, 200000 do end\n  local n ="))

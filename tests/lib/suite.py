@@ -1,6 +1,6 @@
 """The pytest plugin of tests/it, tests/crash and tests/cluster. It selects the
 cases of `make test` and `make test-more`, repeats a failed set-up and counts
-the results."""
+the results. It also has the limits that fixtures raise for slow machines."""
 import collections
 import os
 import pathlib
@@ -15,6 +15,10 @@ QUICK_PARTS = ("it", "crash", "cluster")
 PATTERNS = pytest.StashKey[list]()
 # The origins in clients.txt that `make test` does not install.
 LARGE_SOURCES = ("maven", "go", "npm")
+# Fixtures give plugins more time, so that a slow machine changes no result.
+# Tests of the time limits, and of turns, pass REAL_PLUGIN_TIME.
+AMPLE_PLUGIN_TIME = {"limits.plugin_time_factor": 10}
+REAL_PLUGIN_TIME = {"limits.plugin_time_factor": 1}
 
 # A developer's default profile would send commands to a real cluster.
 os.environ["XDG_CONFIG_HOME"] = "/nonexistent"

@@ -10,7 +10,7 @@ import uuid
 import calls
 from clients import PROGRAM, ROOT, free_port
 from secure import PASSWORD, log_in
-from suite import check_port
+from suite import AMPLE_PLUGIN_TIME, check_port
 from wire import Connection
 
 # Each is wrong for a page that treats it as HTML, a formula, SQL, shell or Lua.
@@ -47,6 +47,7 @@ class Brokers:
     @classmethod
     def start(cls, count=1, **settings):
         """Settings in capitals are for the launcher's environment."""
+        settings = AMPLE_PLUGIN_TIME | settings
         env = {k: str(v) for k, v in settings.items() if k.isupper()}
         pairs = [f"{k}={v}" for k, v in settings.items() if k not in env]
         return cls(launcher("start", count, *pairs, **env).split()[-1])

@@ -10,7 +10,7 @@ import sys
 import time
 
 import clients
-from suite import check_port
+from suite import AMPLE_PLUGIN_TIME, check_port
 from waiting import until
 
 FOLDERS = clients.IT / "install/folders"
@@ -24,6 +24,7 @@ class Broker:
     are for the launcher's environment."""
 
     def __init__(self, settings):
+        settings = AMPLE_PLUGIN_TIME | settings
         env = {k: v for k, v in settings.items() if k.isupper()}
         line = self.run("start", "1", *(
             f"{k}={v}" for k, v in settings.items() if k not in env),

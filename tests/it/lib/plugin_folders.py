@@ -11,6 +11,7 @@ import records
 from calls import append, fetch, offsets
 from commands import run
 from records import batch
+from suite import AMPLE_PLUGIN_TIME
 from waiting import until
 from wire import Connection
 
@@ -97,10 +98,13 @@ class Served(Folder):
 
 
 class Kit:
-    """A folder with plugins, and the commands in it."""
+    """A folder with plugins, and the commands in it. Its config gives plugins
+    more time, unless `limits` is REAL_PLUGIN_TIME."""
 
-    def __init__(self, path):
+    def __init__(self, path, limits=AMPLE_PLUGIN_TIME):
         self.path = path
+        (path / "config.lua").write_text("limits = {}\n" + "".join(
+            f"{name} = {value}\n" for name, value in limits.items()))
         (path / "plugins").mkdir()
 
     def plugin(self, name, text):

@@ -14,6 +14,7 @@ import txn
 from assignors import UNEVEN, groups, script, stored_plan  # noqa: F401
 from clients import Member
 from consumers import assignment, complete, rebalance
+from suite import REAL_PLUGIN_TIME
 from waiting import until
 from wire import Connection
 
@@ -138,7 +139,7 @@ FAILURES = {
 
 def test_the_leaders_assignment_stands_when_the_script_fails(groups):
     groups.declare(**{name: body for name, (body, _) in FAILURES.items()})
-    groups.start()
+    groups.start(**REAL_PLUGIN_TIME)
     for name, (_, reason) in FAILURES.items():
         member = groups.consumer(name)
         assert rebalance([member], LEADERS) == [LEADERS]

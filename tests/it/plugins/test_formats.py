@@ -109,13 +109,8 @@ def check(kit: Kit, cases: list[tuple[bytes, dict[str, Any]]],
           *options: str) -> None:
     """Each value has the wanted result at each path. "..." begins a part of an
     error."""
-    # On a slow machine, thousands of paths exceed the time limit of one call.
-    cases = [(value, dict(list(wanted.items())[first:first + 100]))
-             for value, wanted in cases for first in range(0, len(wanted), 100)]
-    # That limit grows with the input, so large results need a padded line.
-    lines = "".join(
-        json.dumps([value.hex(), *wanted]).ljust(2 * len(str(wanted))) + "\n"
-        for value, wanted in cases)
+    lines = "".join(json.dumps([value.hex(), *wanted]) + "\n"
+                    for value, wanted in cases)
     rows = kit.rows("run", "read", *as_options(*options), given=lines)
     for (value, wanted), row in zip(cases, rows, strict=True):
         results = json.loads(row["value"])

@@ -13,6 +13,7 @@ from reader_check import Ledger, printed
 from records import batch
 from serving import serving
 from sifting import stored
+from suite import REAL_PLUGIN_TIME
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -49,7 +50,7 @@ end""",
 @pytest.fixture(scope="module")
 def served(tmp_path_factory):
     with serving(tmp_path_factory.mktemp("placement"), PLUGINS,
-                 **{"limits.plugin_threads": 1}) as one:
+                 **REAL_PLUGIN_TIME, **{"limits.plugin_threads": 1}) as one:
         yield one
 
 

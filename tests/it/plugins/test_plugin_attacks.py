@@ -12,6 +12,7 @@ from calls import append, fetch, offsets, to_produce
 from clients import PROGRAM, ROOT
 from launcher import Process
 from plugin_folders import Folder
+from suite import REAL_PLUGIN_TIME
 from waiting import until
 from wire import Connection
 
@@ -64,7 +65,7 @@ def topics(folder):
             f"['{topic}'] = {{ partitions = {PARTITIONS}, partitioner = "
             f"{{ '{topic}', on_error = '{on_error}' }} }},\n")
     folder.config("".join(config) + "}\n")
-    folder.start(**{"limits.loops": "2"})
+    folder.start(**REAL_PLUGIN_TIME, **{"limits.loops": "2"})
     return topics
 
 
@@ -178,7 +179,7 @@ def test_an_endless_close_holds_up_no_loop(folder):
                   "close = function() while true do end end }")
     folder.config("topics = { a = { partitions = 3,\n"
                   "  partitioner = 'endless' } }")
-    folder.start(**{"limits.loops": "2"})
+    folder.start(**REAL_PLUGIN_TIME, **{"limits.loops": "2"})
     assert folder.home("a") == 1
     process = Process(folder.broker)
     process.spent_ms("loop-")

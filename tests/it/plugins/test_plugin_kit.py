@@ -322,3 +322,11 @@ def test_the_data_folder_is_that_of_the_config(kit, start_broker):
     (kit.path / "config.lua").write_text("node = {")
     assert "no broker was asked: pass --data FOLDER to skip" in kit.run(
         "list", code=1)
+
+
+@pytest.mark.parametrize("verb", ["run", "test"])
+def test_the_config_multiplies_the_time_limits(tmp_path, verb):
+    kit = Kit(tmp_path, {"limits.plugin_time_factor": 3})
+    kit.plugin("p", "return function() while true do end end")
+    kit.plugin("p_test", "t.test('x', function() t.plugin():partition {} end)")
+    assert "took more than 6 ms" in kit.run(verb, "p", given="v", code=1)

@@ -16,6 +16,7 @@ from clients import Record
 from records import batch
 from serving import serving
 from sifting import stored
+from suite import REAL_PLUGIN_TIME
 
 pytestmark = pytest.mark.ours
 
@@ -101,7 +102,8 @@ end }""",
 
 @pytest.fixture(scope="module")
 def served(tmp_path_factory):
-    with serving(tmp_path_factory.mktemp("limits"), PLUGINS) as one:
+    with serving(tmp_path_factory.mktemp("limits"), PLUGINS,
+                 **REAL_PLUGIN_TIME) as one:
         yield one
 
 

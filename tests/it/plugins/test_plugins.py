@@ -13,6 +13,7 @@ from calls import append, create, delete, produce
 from commands import refused
 from meta_db import select
 from plugin_folders import Folder, goes_to
+from suite import REAL_PLUGIN_TIME
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -132,7 +133,7 @@ def test_a_mistake_at_sighup_changes_nothing(folder):
     text = ("topics = { a = { partitions = 3, partitioner = 'mine' },\n"
             " b = { partitions = 3, partitioner = 'mine' } }\n")
     folder.config(text)
-    folder.start()
+    folder.start(**REAL_PLUGIN_TIME)
     folder.plugin("mine", "return {\n")
     told = folder.hang_up("errors, nothing was changed")
     assert re.search(r"config\.lua:1: topics\.a\.partitioner: "

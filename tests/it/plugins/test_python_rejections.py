@@ -1,5 +1,6 @@
 """An idempotent producer of kafka-python 3 survives a rejection, in each
 version that the broker recognises. tests/cluster tests it across a failover."""
+import contextlib
 import itertools
 
 import pytest
@@ -10,6 +11,7 @@ from proxy import Cut, Proxy
 from rejections import BY_KEY, VERSIONS, check, producing
 from serving import serving
 from sifting import OBEY, stored
+from suite import REAL_PLUGIN_TIME
 
 pytestmark = pytest.mark.ours
 
@@ -25,12 +27,18 @@ TIMED_OUT, OUT_OF_ORDER, INVALID_RECORD = 7, 45, 87
 GATE_HAS_ONE = ["newest", pytest.param("new", marks=pytest.mark.slow)]
 
 
-@pytest.fixture(scope="module")
-def served(tmp_path_factory):
+@contextlib.contextmanager
+def serving_topics(path, **settings):
     plugins = {"obey": OBEY, "by-key": BY_KEY, "broken": BROKEN}
-    with serving(tmp_path_factory.mktemp("rejections"), plugins) as one:
+    with serving(path, plugins, **settings) as one:
         one.config("topics = {}" + CONFIG)
         one.run("apply", "--yes")
+        yield one
+
+
+@pytest.fixture(scope="module")
+def served(tmp_path_factory):
+    with serving_topics(tmp_path_factory.mktemp("rejections")) as one:
         yield one
 
 
@@ -74,11 +82,12 @@ def test_lost_answers_around_a_new_id_double_nothing(served, env):
 
 
 @pytest.mark.parametrize("env", GATE_HAS_ONE)
-def test_a_disabled_plugin_does_not_end_the_producer(served, env):
+def test_a_disabled_plugin_does_not_end_the_producer(tmp_path, env):
     """The plugin is disabled after a few batches. A producer that has ended
     would raise in send(), or report one error for all records."""
-    with producing(env, served.broker.bootstrap, f"{env}-broken",
-                   2100) as reports:
+    with (serving_topics(tmp_path, **REAL_PLUGIN_TIME) as served,
+          producing(env, served.broker.bootstrap, f"{env}-broken",
+                    2100) as reports):
         pass
     assert len(reports) == 2100
     last = reports["ok 2099"]

@@ -5,6 +5,7 @@ import records
 from calls import append, delete, to_produce
 from commands import refused
 from plugin_folders import Served, goes_to
+from suite import REAL_PLUGIN_TIME
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -92,7 +93,7 @@ def test_slow_shadows_of_many_topics_share_their_time(served):
     names = [f"t{n}" for n in range(8)]
     served.topics(**dict.fromkeys(
         names, "serializers = { { 'hangs', mode = 'shadow' } }"))
-    served.start(**{"limits.plugin_threads": 1})
+    served.start(**REAL_PLUGIN_TIME, **{"limits.plugin_threads": 1})
     large = records.batch([b"x" * 900_000])
     with Connection(served.broker.bootstrap, timeout=120) as raw:
         for name in names:

@@ -8,6 +8,7 @@ import calls
 from records import batch
 from serving import serving
 from sifting import stored
+from suite import REAL_PLUGIN_TIME
 
 pytestmark = pytest.mark.ours
 
@@ -43,7 +44,7 @@ end }""",
 @pytest.fixture(scope="module")
 def served(tmp_path_factory):
     with serving(tmp_path_factory.mktemp("slow"), PLUGINS,
-                 **{"limits.plugin_threads": 2}) as one:
+                 **REAL_PLUGIN_TIME, **{"limits.plugin_threads": 2}) as one:
         yield one
 
 

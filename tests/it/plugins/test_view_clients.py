@@ -9,6 +9,7 @@ from acls import READ, acl, create
 from compaction import await_compacted, fill
 from records import batch
 from serving import serving
+from suite import REAL_PLUGIN_TIME
 from transactor import Transactor
 from viewing import GERMAN, SLOW, declare, order, orders, packed, put, read
 from views import check_reader
@@ -23,7 +24,7 @@ slow = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with serving(tmp_path_factory.mktemp("views"), {"slow": SLOW},
+    with serving(tmp_path_factory.mktemp("views"), {},
                  **{"storage.retention_check": "100ms",
                     "coordinator.initial_rebalance_delay": 0}) as served:
         yield served
@@ -84,15 +85,17 @@ def test_a_stretch_of_many_answers_and_a_live_end(site, client, topic):
 
 
 @slow
-def test_a_timeout_splits_a_batch(site, client, topic):
+def test_a_timeout_splits_a_batch(tmp_path, client, topic):
     """The parts come in several answers, and have the same base offset."""
-    view = declare(site, topic, GERMAN + ', serializers = { "slow" }')
     values = orders("xx.x..x.")
-    with site.connect() as raw:
-        calls.append(raw, topic, packed(values, "gzip"), batch(values))
-    check_reader(site, client, view, [
-        (0, offset, value) for offset, value in enumerate(values * 2)
-        if b"DE" in value], [16])
+    with serving(tmp_path, {"slow": SLOW}, **REAL_PLUGIN_TIME,
+                 **{"coordinator.initial_rebalance_delay": 0}) as site:
+        view = declare(site, topic, GERMAN + ', serializers = { "slow" }')
+        with site.connect() as raw:
+            calls.append(raw, topic, packed(values, "gzip"), batch(values))
+        check_reader(site, client, view, [
+            (0, offset, value) for offset, value in enumerate(values * 2)
+            if b"DE" in value], [16])
 
 
 @pytest.fixture(scope="module")

@@ -9,6 +9,7 @@ import share
 from http_clients import LISTENER, Pages, value
 from records import batch
 from secure import BOSS, running
+from suite import REAL_PLUGIN_TIME
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -140,7 +141,7 @@ def test_a_missing_dead_letter_topic_is_a_problem(site):
 
 @pytest.mark.slow
 def test_a_disabled_router_is_a_problem(tmp_path):
-    with routing(tmp_path) as site, join(
+    with routing(tmp_path, **REAL_PLUGIN_TIME) as site, join(
             site, "routed", [b"endless"] * 500) as member:
         until(lambda: "waits for a plugin" in problem(site, member), 60)
 

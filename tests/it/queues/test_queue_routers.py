@@ -10,6 +10,7 @@ from calls import append
 from clients import PROGRAM
 from plugin_folders import Served
 from share import RELEASE, Member, offsets
+from suite import REAL_PLUGIN_TIME
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -38,9 +39,9 @@ class Queue(Served):
           groups = {{ ["g*"] = {{ assignor = "rack-aware", queue = {{
             start = "earliest", router = {router}, {more} }} }} }}""")
 
-    def serve(self, router, more=""):
+    def serve(self, router, more="", **settings):
         self.declare(router, more)
-        self.start()
+        self.start(**settings)
 
     def send(self, *values, **fields):
         with Connection(self.broker.bootstrap) as raw:
@@ -191,7 +192,7 @@ def test_a_restart_does_not_begin_a_delay_again(queue):
 
 @pytest.mark.slow
 def test_a_batch_that_is_slow_as_a_whole_loses_no_record(queue):
-    queue.serve("'obeys'", "dead_letter = true")
+    queue.serve("'obeys'", "dead_letter = true", **REAL_PLUGIN_TIME)
     queue.send(*[b"slow"] * 1000)
     with queue.member() as member:
         gets(member, *range(1000))
@@ -200,7 +201,7 @@ def test_a_batch_that_is_slow_as_a_whole_loses_no_record(queue):
 
 @pytest.mark.slow
 def test_only_a_long_series_of_endless_loops_disables_a_router(queue):
-    queue.serve("'obeys'")
+    queue.serve("'obeys'", **REAL_PLUGIN_TIME)
     queue.send(*([b"loop"] * 7 + [b"good"]) * 2)
     with queue.member() as member:
         member.acknowledge(gets(member, 7, 15))
@@ -225,7 +226,7 @@ def test_only_a_long_series_of_endless_loops_disables_a_router(queue):
     ("", 1, 100)])
 def test_open_records_wait_for_an_endless_router(queue, more, size, most):
     queue.plugin("obeys", GIVES_TO % "nobody")
-    queue.serve("'obeys'", more)
+    queue.serve("'obeys'", more, **REAL_PLUGIN_TIME)
     queue.send(*[b"v" * size] * 2 * most)
     with queue.member() as member:
         idles_until(member, lambda: queue.stats()["records"] == 2 * most)
