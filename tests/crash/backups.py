@@ -9,11 +9,12 @@ import pytest
 import calls
 import records
 from node import PROGRAM, Node, preloading
+from suite import command_words
 
 
 def spawn(*args, **env):
     return subprocess.Popen(
-        [PROGRAM, *map(str, args)], text=True, stdin=subprocess.DEVNULL,
+        [PROGRAM, *command_words(args)], text=True, stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE, stderr=subprocess.PIPE,
         env={**os.environ, **{k: str(v) for k, v in preloading(env).items()}})
 

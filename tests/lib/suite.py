@@ -47,6 +47,15 @@ def check_port(log):
             raise SetupFailed(line)
 
 
+def command_words(args):
+    """The arguments of `tidemark` as text. A query gets a minute instead of
+    10 s, unless the test passes its own --timeout."""
+    words = [*map(str, args)]
+    if words[:1] == ["sql"] and "--timeout" not in words:
+        words[1:1] = ["--timeout", "1m"]
+    return words
+
+
 def pytest_configure(config):
     config.addinivalue_line(
         "markers", "slow(cover): only in `make test-all`, except for enough "

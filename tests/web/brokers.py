@@ -10,7 +10,7 @@ import uuid
 import calls
 from clients import PROGRAM, ROOT, free_port
 from secure import PASSWORD, log_in
-from suite import AMPLE_PLUGIN_TIME, check_port
+from suite import AMPLE_PLUGIN_TIME, check_port, command_words
 from wire import Connection
 
 # Each is wrong for a page that treats it as HTML, a formula, SQL, shell or Lua.
@@ -73,7 +73,7 @@ class Brokers:
 
     def run(self, *args, node=1, data=None, code=0):
         """The output of a command on the broker's machine."""
-        words = [*map(str, args)]
+        words = command_words(args)
         end = words.index("--") if "--" in words else len(words)
         done = subprocess.run(
             [PROGRAM, *words[:end], "--data", self.data(node), *words[end:]],

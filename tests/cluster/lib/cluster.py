@@ -13,6 +13,7 @@ import records
 import waiting
 from network import Loopback
 from node import Closed, Node
+from suite import command_words
 
 SECRET = "a secret that only these tests know"
 # Errors after which every client looks for the leader and tries again.
@@ -95,8 +96,8 @@ class Broker(Node):
     def cli(self, *args, status=0, data=None):
         """Runs `tidemark ARGS` beside this broker's config.lua."""
         done = subprocess.run(
-            [self.program, *map(str, args)], cwd=self.folder, input=data or "",
-            capture_output=True, text=True, timeout=120,
+            [self.program, *command_words(args)], cwd=self.folder,
+            input=data or "", capture_output=True, text=True, timeout=120,
             env={**os.environ, "CLUSTER_SECRET": SECRET})
         assert status in (None, done.returncode), done
         return done

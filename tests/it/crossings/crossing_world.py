@@ -26,6 +26,7 @@ from crossing_records import (
 from crossing_topics import TOPICS
 from launcher import jobs
 from registries import AdminRegistry
+from suite import command_words
 from txn import Producer
 from waiting import until
 
@@ -39,8 +40,9 @@ FIRST, END = -2, -1
 class Site(mirrors.Site):
     def attempt(self, *args):
         return subprocess.run(
-            [clients.PROGRAM, *args, "--data", self.data], cwd=self.path,
-            input="", text=True, capture_output=True, timeout=120, check=False)
+            [clients.PROGRAM, *command_words(args), "--data", self.data],
+            cwd=self.path, input="", text=True, capture_output=True,
+            timeout=120, check=False)
 
     def declare(self, text):
         """Keeps the broker's `mirrors`, so a restart finds the whole config."""

@@ -10,6 +10,7 @@ import clients
 from calls import append
 from records import batch
 from secure import LoginFailed, Secure
+from suite import command_words
 from waiting import until
 from wire import Connection
 
@@ -57,7 +58,8 @@ class Site:
 
     def start(self, verb, *args, **more):
         return subprocess.Popen(
-            [clients.PROGRAM, verb, "--data", self.broker.dir(), *args],
+            [clients.PROGRAM,
+             *command_words([verb, "--data", self.broker.dir(), *args])],
             cwd=self.path, text=True, stdout=subprocess.PIPE,
             stderr=subprocess.PIPE, **more)
 

@@ -7,6 +7,7 @@ import pytest
 import clients
 from consumers import Consumer, read_assignment
 from plugin_folders import Folder
+from suite import command_words
 from wire import Connection
 
 # No client makes this plan by itself.
@@ -45,8 +46,9 @@ class Groups(Folder):
         return Consumer(self.connect(), group, topics, **how)
 
     def cli(self, *args):
-        return subprocess.run([clients.PROGRAM, *args], text=True, check=True,
-                              capture_output=True, timeout=60).stdout
+        return subprocess.run(
+            [clients.PROGRAM, *command_words(args)], text=True, check=True,
+            capture_output=True, timeout=60).stdout
 
     def describe(self, group):
         return self.cli("group", "describe", group, "--server",

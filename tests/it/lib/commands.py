@@ -8,6 +8,7 @@ import subprocess
 
 import calls
 import clients
+from suite import command_words
 
 TIDEMARK = str(clients.PROGRAM)
 
@@ -18,9 +19,9 @@ def command(*args, code=0, answer=None, data="", **more):
     os.write(keyboard, (answer or "").encode() + b"\n")
     source = {"input": data} if answer is None else {"stdin": terminal}
     try:
-        done = subprocess.run([clients.PROGRAM, *map(str, args)], text=True,
-                              capture_output=True, timeout=100, check=False,
-                              **source, **more)
+        done = subprocess.run([clients.PROGRAM, *command_words(args)],
+                              text=True, capture_output=True, timeout=100,
+                              check=False, **source, **more)
     finally:
         os.close(keyboard)
         os.close(terminal)
@@ -34,8 +35,8 @@ class Cli:
 
     def start(self, *args, **more):
         return subprocess.Popen(
-            [TIDEMARK, *args, "--server", self.server], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            [TIDEMARK, *command_words(args), "--server", self.server],
+            text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.PIPE, **more)
 
     def run(self, *args, given="", code=0):
@@ -69,8 +70,9 @@ def on_a_terminal(cli, said, *args):
 def run(folder, *args, before=(), **env):
     """A command in a folder, without a broker."""
     return subprocess.run(
-        [*before, clients.PROGRAM, *args], text=True, cwd=folder, timeout=60,
-        env={"PATH": os.environ["PATH"], **env}, capture_output=True)
+        [*before, clients.PROGRAM, *command_words(args)], text=True, cwd=folder,
+        timeout=60, env={"PATH": os.environ["PATH"], **env},
+        capture_output=True)
 
 
 def refused(folder, text, *args):
@@ -153,6 +155,6 @@ class Groups:
 
 
 def tidemark(*args, cwd):
-    done = subprocess.run([clients.PROGRAM, *map(str, args)], cwd=cwd,
+    done = subprocess.run([clients.PROGRAM, *command_words(args)], cwd=cwd,
                           text=True, capture_output=True, timeout=60)
     return done.returncode, done.stdout + done.stderr

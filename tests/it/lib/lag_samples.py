@@ -12,6 +12,7 @@ from crc32c import crc32c
 import clients
 from calls import ask
 from records import record
+from suite import command_words
 from waiting import until
 
 QUICK = {"history.every": "1s"}
@@ -24,7 +25,8 @@ def now_ms():
 def query(folder, text):
     """The rows as tuples, and the warnings."""
     done = subprocess.run(
-        [clients.PROGRAM, "sql", "--json", "--data", folder, text],
+        [clients.PROGRAM, *command_words(["sql", "--json", text]),
+         "--data", folder],
         text=True,
         capture_output=True,
         timeout=100,

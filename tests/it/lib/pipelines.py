@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 
 import clients
+from suite import command_words
 from waiting import until
 
 # Emits the running sum of each key.
@@ -34,7 +35,7 @@ class Operator:
     def run(self, *args, code=0, data=""):
         """Standard output; after a failure, also standard error."""
         done = subprocess.run(
-            [clients.PROGRAM, *map(str, args), "--data", self.data],
+            [clients.PROGRAM, *command_words(args), "--data", self.data],
             cwd=self.path, input=data, text=True, capture_output=True,
             timeout=120, check=False)
         assert done.returncode == code, done

@@ -22,6 +22,7 @@ import pytest
 import clients
 from calls import without_heartbeats
 from launcher import Broker
+from suite import command_words
 from waiting import until
 from wire import Connection
 
@@ -150,8 +151,9 @@ class Secure:
     def run(self, *args, code=0, data=None):
         """A command on the broker's machine. Returns all that it prints."""
         done = subprocess.run(
-            [clients.PROGRAM, *map(str, args), "--data", self.data], input=data,
-            text=True, capture_output=True, timeout=60, cwd=self.broker.handle)
+            [clients.PROGRAM, *command_words(args), "--data", self.data],
+            input=data, text=True, capture_output=True, timeout=60,
+            cwd=self.broker.handle)
         assert done.returncode == code, done.stdout + done.stderr
         return done.stdout + done.stderr
 

@@ -8,6 +8,7 @@ import subprocess
 import clients
 from launcher import Broker
 from plugin_folders import Folder
+from suite import command_words
 from wire import Connection
 
 
@@ -31,7 +32,7 @@ class Serving(Folder):
 
     def spawn(self, *args):
         return subprocess.Popen(
-            [clients.PROGRAM, *map(str, args), "--server",
+            [clients.PROGRAM, *command_words(args), "--server",
              self.broker.bootstrap], cwd=self.path, text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.PIPE)

@@ -12,6 +12,7 @@ import subprocess
 import time
 
 import clients
+from suite import command_words
 from waiting import until
 
 PAGE = (clients.ROOT / "core/docs/reference/sql.md").read_text()
@@ -22,7 +23,7 @@ QUESTIONS = dict(re.findall(r"\n### ([^`\n]+)\n(?:(?!\n#).)*?```sql\n(.*?)```",
 def ask(folder, query, *options, code=0, **more):
     """What it printed; on failure, what it printed to stderr."""
     done = subprocess.run(
-        [clients.PROGRAM, "sql", *options, "--data", folder,
+        [clients.PROGRAM, *command_words(["sql", *options]), "--data", folder,
          *([query] if query else [])], text=True, capture_output=True,
         timeout=100, check=False, **more)
     assert done.returncode == code, (query, done.stdout, done.stderr)

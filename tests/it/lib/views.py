@@ -12,6 +12,7 @@ import subprocess
 
 import clients
 from proxy import Proxy
+from suite import command_words
 from waiting import until
 
 # on_fetch: drops the records with the value "drop", and fails for "fail".
@@ -50,8 +51,9 @@ class Site:
     def run(self, *args, code=0):
         """A command beside the broker. Returns stdout, then stderr."""
         done = subprocess.run(
-            [clients.PROGRAM, *args, "--data", self.broker.dir()], text=True,
-            cwd=self.path, capture_output=True, timeout=100, check=False)
+            [clients.PROGRAM, *command_words(args), "--data",
+             self.broker.dir()], text=True, cwd=self.path, capture_output=True,
+            timeout=100, check=False)
         assert done.returncode == code, done
         return done.stdout + done.stderr
 

@@ -52,8 +52,8 @@ def join(site, name, values, **configs):
 
 
 def rows(site, query):
-    lines = site.run("sql", "--json", "--timeout", "1m", query).splitlines()
-    return [tuple(json.loads(line).values()) for line in lines]
+    return [tuple(json.loads(line).values())
+            for line in site.run("sql", "--json", query).splitlines()]
 
 
 def problem(site, member):

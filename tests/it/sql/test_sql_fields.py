@@ -15,6 +15,7 @@ from calls import append, create
 from records import batch
 from serving import serving
 from sql_command import ask, rows
+from suite import command_words
 
 pytestmark = pytest.mark.ours
 
@@ -110,7 +111,8 @@ def fill(site, topic, values, headers=(), key=None):
 
 def answer(site, text):
     done = subprocess.run(
-        [clients.PROGRAM, "sql", "--json", "--data", site.broker.dir(), text],
+        [clients.PROGRAM, *command_words(["sql", "--json", text]),
+         "--data", site.broker.dir()],
         capture_output=True, timeout=100, check=False)
     if done.returncode != 0:
         assert b"malformed JSON" in done.stderr, (text, done.stderr)

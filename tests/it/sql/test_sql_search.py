@@ -11,6 +11,7 @@ import clients
 from calls import append, create
 from records import batch
 from serving import serving
+from suite import command_words
 
 pytestmark = pytest.mark.ours
 
@@ -29,7 +30,8 @@ def sql(tmp_path_factory):
 
         def run(*args, code=0):
             done = subprocess.run(
-                [clients.PROGRAM, "sql", *args, "--data", folder], text=True,
+                [clients.PROGRAM, *command_words(["sql", *args]),
+                 "--data", folder], text=True,
                 capture_output=True, timeout=100, check=False)
             assert done.returncode == code, done.stderr
             return done.stderr if code else done.stdout

@@ -9,6 +9,7 @@ from calls import append, commit, create
 from records import batch
 from serving import serving
 from sql_command import PAGE
+from suite import command_words
 
 pytestmark = pytest.mark.ours
 
@@ -48,7 +49,8 @@ def folder(tmp_path_factory):
 
 
 def run(folder, *args):
-    done = subprocess.run([clients.PROGRAM, *args, "--data", folder], text=True,
+    done = subprocess.run([clients.PROGRAM, *command_words(args),
+                           "--data", folder], text=True,
                           capture_output=True, timeout=100, check=False)
     assert done.returncode == 0, done.stderr
     return done
