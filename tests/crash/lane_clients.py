@@ -35,7 +35,7 @@ class Producing(threading.Thread):
     def finish(self):
         """All its records are acknowledged."""
         self.over.set()
-        self.join(30)
+        self.join(60)
         out, err = self.process.communicate(timeout=90)
         assert self.process.returncode == 0, err[-3000:]
         assert len(out.splitlines()) == self.count

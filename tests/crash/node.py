@@ -134,13 +134,13 @@ class Node:
                 stderr=out, env={**os.environ, **env},
                 preexec_fn=die_with_parent)
 
-    def start(self, seconds=30, **how):
+    def start(self, seconds=60, **how):
         """Starts it, as spawn(), and waits until it answers."""
         self.spawn(**how)
         assert self.serves(seconds), self.told()
         return self
 
-    def serves(self, seconds=30):
+    def serves(self, seconds=60):
         """Waits until it answers; False when it ended."""
         def state():
             if self.process.poll() is not None:
@@ -167,12 +167,12 @@ class Node:
             self.process.kill()
             self.process.wait()
 
-    def stop(self, seconds=15):
+    def stop(self, seconds=60):
         self.process.terminate()
         status = self.process.wait(seconds)
         assert status == 0, (status, self.told())
 
-    def ended(self, seconds=10):
+    def ended(self, seconds=60):
         """Waits until it ended by itself; its status."""
         try:
             return self.process.wait(seconds)

@@ -35,7 +35,7 @@ class Watched:
             sent = sum(e.result for e in self.sends(found))
             return sent >= self.connection.received
 
-        until(has_all_sends, 30, pause=0.01)
+        until(has_all_sends, pause=0.01)
         return found
 
     def sends(self, events):

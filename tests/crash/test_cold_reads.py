@@ -332,7 +332,7 @@ def test_an_end_during_a_cold_read(node, event, stage):
             )
         )
         node.process.terminate()
-    assert node.ended(30) == 0
+    assert node.ended() == 0
     assert "damage" not in node.told()
 
 

@@ -4,7 +4,7 @@ import os
 from ask import append_to_all, offsets, read_all
 from calls import create
 from records import batch
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 
 DESCRIPTORS = 400
 PARTITIONS = 500  # each has a file or more
@@ -44,6 +44,6 @@ def test_logs_leave_descriptors_to_connections_and_close_idle_files(node):
         assert offsets(connection, "t", partitions=ALL) == [4] * PARTITIONS
         assert len(read_all(connection, "t")) == 4
         # Nobody uses them any more; the quorum's log is not below data/log/.
-        until(lambda: files(node) == 0, 30, pause=0.1)
+        until(lambda: files(node) == 0, BEFORE_TIMERS, pause=0.1)
         assert len(read_all(connection, "t")) == 4
     node.stop()

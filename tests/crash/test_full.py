@@ -168,7 +168,7 @@ def test_a_producer_waits_for_space(client, node, volume):
     with futures.ThreadPoolExecutor(1) as pool:
         done = pool.submit(client.produce, node.bootstrap, "small", sent,
                            **options)
-        until(lambda: "appends are refused" in node.told() or done.done(), 30,
+        until(lambda: "appends are refused" in node.told() or done.done(),
               pause=0.1)
         assert not done.done(), done.result()
         time.sleep(0.5)  # for a few more tries

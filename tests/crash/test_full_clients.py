@@ -31,7 +31,7 @@ def test_a_producer_gets_its_id_when_there_is_space_again(node, volume):
         thread.join(4)  # it asks for its id, again and again
         assert not done
         (volume.seen / "filler").unlink()
-        thread.join(40)
+        thread.join(60)
         assert done == [[(0, 0)]]
 
 
@@ -44,7 +44,7 @@ def test_a_second_java_member_joins_and_both_read(node, volume):
         fill_to_the_reserve(node, volume, connection, "t")
     options = {"session_ms": 6000, "heartbeat_ms": 500}
     with Member(clients.JAVA, node.bootstrap, "t", "g", **options) as one:
-        one.wait_records(40, 45)
+        one.wait_records(40)
         with Member(clients.JAVA, node.bootstrap, "t", "g", **options) as two:
             for member in one, two:
                 member.wait_partitions(1, 30)

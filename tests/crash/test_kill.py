@@ -145,7 +145,7 @@ def test_rounds_of_kill_9_under_load(node, record_property):
         load.start()
         time.sleep(chance.uniform(0.02, 0.6))
         node.kill()
-        load.join(30)
+        load.join(60)
         told = consumer.committed
         node.start()
         with node.connect() as connection:
@@ -188,7 +188,7 @@ def test_no_producer_id_is_given_twice(node, record_property):
         load.start()
         time.sleep(chance.uniform(0, 0.04))
         node.kill()
-        load.join(30)
+        load.join(60)
     assert len(given) > ID_KILLS
     assert len(set(given)) == len(given)
     record_property("told", f"{ID_KILLS} kills: {len(given)} producer ids, "

@@ -147,7 +147,7 @@ def await_stored(node, producer):
     """All that was sent is at its home."""
     with node.connect() as connection:
         until(lambda: sum(map(len, read_homes(connection)))
-              == producer.sent * lanes.EACH, 30, pause=0.01)
+              == producer.sent * lanes.EACH, pause=0.01)
 
 
 @pytest.mark.parametrize("killed", (False, True))

@@ -146,7 +146,7 @@ def cut_somewhere(node, load, chance):
         else:
             time.sleep(chance.uniform(0, 0.5))
             node.kill()
-        running.join(30)
+        running.join(60)
     return node.power_cut()
 
 

@@ -13,6 +13,7 @@ from waiting import until
 PARTITIONS = 100  # too few to share syncs of the volume
 ALL = range(PARTITIONS)
 SYNC_MS = 300  # two or more for each partition that is sealed
+STOP_S = 15  # the broker promises 10 s
 
 
 @pytest.mark.timeout(200)
@@ -24,7 +25,7 @@ def test_a_stop_ends_in_time_though_the_disk_is_slow(node):
         create(connection, "t", partitions=PARTITIONS)
         append_to_all(connection, "t", batch([b"here"]), ALL)
     arm.touch()
-    node.stop()
+    node.stop(STOP_S)
     assert "partitions not sealed: the next start recovers" in node.told()
     # Which it does; and in its turn seals them all, now that syncs are quick.
     node.start(120)
@@ -80,7 +81,7 @@ def test_a_stop_ends_in_time_though_its_loop_hangs(node):
     with node.connect() as connection:
         create(connection, "t")
         append_to_all(connection, "t", batch([b"here"]), [0])
-    node.stop()
+    node.stop(STOP_S)
     assert "tidemark stopped after 9 s: the disk does not answer; the next " \
         "start recovers" in node.told()
     node.start()

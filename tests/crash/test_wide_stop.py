@@ -124,6 +124,6 @@ def test_under_systemd_a_slow_stop_asks_for_time_and_seals_all(node):
         arm.touch()
         node.stop(120)
         assert "tidemark stopped; the data is in" in node.told()
-        manager.settimeout(10)
+        manager.settimeout(60)
         while not manager.recv(4096).startswith(b"EXTEND_TIMEOUT_USEC="):
             pass

@@ -3,6 +3,9 @@ import sys
 import time
 
 LONGEST_VALUE = 2000  # characters
+# Seconds, for a test that must fail if only a timer of the broker brings the
+# result: a session ends after 45 s, and several checks run once a minute.
+BEFORE_TIMERS = 30
 
 
 def until(ready, seconds=60, *, pause=0.02, what="the condition", show=None,

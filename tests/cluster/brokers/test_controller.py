@@ -151,7 +151,7 @@ def test_all_stop_at_once_and_one_waits_for_a_majority(cluster):
     for node in cluster:
         node.process.terminate()
     for node in cluster:
-        assert node.ended(30) == 0
+        assert node.ended() == 0
         assert (node.data / ".clean").exists()
     cluster[1].spawn()
     wait_said("waiting for a majority of the cluster: no answer from broker "

@@ -39,6 +39,7 @@ from chaos_topics import (ALL_PARTITIONS, BALANCES, CARTS, GROUP, GROUP_TOPIC,
                           QUEUED, REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
                           VIEW_PARTITIONS, topic_of)
 from cluster import Cluster, until
+from suite import REAL_PLUGIN_TIME
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
@@ -586,7 +587,7 @@ def run_cluster(seed, end):
     unless 3 divides the seed. The mirror logs in if seed % 4 is 0 or 3."""
     middle = (time.monotonic() + end) / 2
     with PoweredCluster(5 if seed % 2 else 3, chaos_topics.config(),
-                        network.cuttable,
+                        network.cuttable, **REAL_PLUGIN_TIME,
                         **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
             Cluster(3, **{"limits.loops": 1}) as standby, \
             contextlib.closing(Run(cluster, standby, seed)) as run:

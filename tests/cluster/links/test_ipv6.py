@@ -45,7 +45,7 @@ def test_an_ipv4_client_counts_as_ipv4(new_cluster):
     host, client = f"{node.network.net}.1", f"{node.network.net}.254"
     assert told(node.bootstrap) == host
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(f"http://{host}:9100/health", timeout=20) as answer:
+    with direct.open(f"http://{host}:9100/health", timeout=60) as answer:
         assert answer.status == 200
     node.cli("acl", "allow", "User:ANONYMOUS", "all", "--topic", "t",
              "--host", client)

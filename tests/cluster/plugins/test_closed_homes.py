@@ -171,7 +171,7 @@ def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
             code = topic["PartitionResponses"][0]["ErrorCode"]
             return code == NOT_ENOUGH_REPLICAS and producer
 
-        refused = until("a batch is refused", find_refused, 15)
+        refused = until("a batch is refused", find_refused)
         assert b"%d" % refused not in dict(cluster.read(TOPIC, 0)).values()
         filler.unlink()
         topic, = waiting.receive("Produce", 9, 1)["Responses"]

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 def work(bootstrap, count, unfinished=0):
     with share.Member(bootstrap, "t", "t") as member:
-        jobs = member.take(count, seconds=10)
+        jobs = member.take(count)
         member.acknowledge(jobs[unfinished:])
     return sorted(share.offsets(jobs))
 

@@ -80,7 +80,7 @@ def test_the_jobs_of_a_frozen_member_go_to_another(shared):
               lambda: not describe(frozen.coordinator, "frozen")["Members"])
         share.configure(frozen.coordinator, "frozen", **{session: None})
         with share.Member(shared.bootstrap, "frozen", "frozen") as other:
-            jobs = other.take(6, 10)
+            jobs = other.take(6)
             assert places(jobs) == wanted
             assert {job.deliveries for job in jobs} == {2}
             assert set(frozen.try_acknowledge(held).values()) == {

@@ -14,6 +14,7 @@ from pipelines import SUM, Operator
 from placing import elect, place
 from recovery import commit
 from retention import trim, wait_for_retention
+from waiting import BEFORE_TIMERS
 
 CONFIG = 'storage = { retention_check = "50ms" }\n'
 EAGER = {"cleanup.policy": "compact", "segment.ms": "1",
@@ -285,7 +286,7 @@ def test_a_single_broker_misses_its_oldest_segment(single, folder, start):
     for _ in range(2):
         single.start()
         until("the status names the loss", lambda: "t-0" in node.cli(
-            "cluster", "status", status=None).stdout, 20)
+            "cluster", "status", status=None).stdout, BEFORE_TIMERS)
         assert "damaged or lost" in refused(node, folder, "--timeout", "0")
         node.stop()
     assert files(folder) == before

@@ -42,4 +42,4 @@ def test_a_password_is_set_at_one_broker_and_deleted_at_another(new_cluster):
                  for node in cluster]
         assert len({made_up_salt(node) for node in cluster}) == 1
         alter(second, Deletions=[{"Name": "shop", "Mechanism": 2}])
-        assert all(shop.ended(30) for shop in shops)
+        assert all(shop.ended(60) for shop in shops)

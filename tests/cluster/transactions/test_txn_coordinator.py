@@ -14,6 +14,7 @@ from cluster import RETRIABLE, until
 from coordinating import Producer, await_committed, create, stable_offset
 from metadata import commit_until_the_log_is_cut
 from transactor import Transactor
+from waiting import BEFORE_TIMERS
 
 
 def listed(cluster):
@@ -243,7 +244,7 @@ def test_librdkafka_sends_offsets_at_any_time_after_a_failover(cluster,
     ends = {i / 8: futures.Future() for i in range(len(producers))}
     for producer, (pause, done) in zip(producers, ends.items(), strict=True):
         network.in_thread(functools.partial(finish, producer, pause, done))
-    futures.wait(ends.values(), 30)
+    futures.wait(ends.values(), BEFORE_TIMERS)
     assert [pause for pause, done in ends.items() if not done.done()] == []
     await_committed(cluster, topic, [b"a"] * 2 * len(producers))
 

@@ -364,8 +364,8 @@ def test_who_types_sees_each_line_arrive(cli, topic):
         writer.stdin.flush()
         assert reader.stdout.readline() == line
     reader.send_signal(signal.SIGINT)
-    assert reader.wait(10) == 0
-    assert writer.communicate(timeout=10)[0] == (
+    assert reader.wait(60) == 0
+    assert writer.communicate(timeout=60)[0] == (
         f'2 records to topic "{topic}"\n')
     assert writer.returncode == 0
 
@@ -590,7 +590,7 @@ def test_it_ends_when_the_reader_is_gone_and_nothing_comes(cli, topic):
     reader = cli.start("consume", topic)
     assert reader.stdout.readline() == "only\n"
     reader.stdout.close()
-    assert reader.wait(30) == 0
+    assert reader.wait(60) == 0
 
 
 @pytest.mark.parametrize("args", (

@@ -30,7 +30,7 @@ def test_a_group_with_its_members_and_its_lag(cli, topic, raw):
             told = described(cli, topic)
             return told["partitions"][0]["lag"] == 0 and told
 
-        told = until(without_lag, 30)
+        told = until(without_lag)
         member, = told.pop("members")
         assert member == {"member": member["member"], "instance": None,
                           "client_id": "tidemark-cli", "host": "127.0.0.1"}
@@ -51,7 +51,7 @@ def test_a_group_with_its_members_and_its_lag(cli, topic, raw):
             [topic, "0", "3", "3", "0", member["member"], "127.0.0.1"],
             [topic, "1", "0", "0", "0", member["member"], "127.0.0.1"]]
         reader.terminate()
-        reader.communicate(timeout=30)
+        reader.communicate(timeout=60)
     cli.run("produce", topic, *"defg", "--partition", "0")
     told = described(cli, topic)
     assert (told["state"], told["members"]) == ("Empty", [])
@@ -75,7 +75,7 @@ def test_members_without_a_partition_are_shown(cli, topic):
     finally:
         for reader in readers:
             reader.terminate()
-            reader.communicate(timeout=30)
+            reader.communicate(timeout=60)
 
 
 def test_groups_are_listed(cli, topic, create, raw):

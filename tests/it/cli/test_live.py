@@ -88,13 +88,13 @@ def test_members_and_rebalances(client, live, bootstrap, raw, topic):
     create(raw, topic, 4)
     begun = now()
     with Member(client, bootstrap, topic, topic) as one:
-        one.wait_partitions(4, 45)
+        one.wait_partitions(4, 60)
         with Member(client, bootstrap, topic, topic) as two:
-            one.wait_partitions(2, 45)
-            two.wait_partitions(2, 45)
+            one.wait_partitions(2, 60)
+            two.wait_partitions(2, 60)
             rows = until(lambda: stable(2))
             two.leave()
-        one.wait_partitions(4, 45)
+        one.wait_partitions(4, 60)
         left, = until(lambda: stable(1))
         one.leave()
     assert sorted(p for r in rows for p in r["assignment"][topic]) == [

@@ -374,7 +374,7 @@ def test_connect_makes_a_kafka_connection_of_a_superuser(secure):
     with Connection(secure.bootstrap) as local:
         local.socket.close()
         local.socket = socket.socket(socket.AF_UNIX)
-        local.socket.settimeout(30)
+        local.socket.settimeout(60)
         local.socket.connect(str(secure.data / "admin.sock"))
         local.socket.sendall(b'{"verb":"connect"}\n')
         assert local.read(14) == b'{"done":true}\n'

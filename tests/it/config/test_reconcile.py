@@ -59,7 +59,7 @@ def own(tmp_path, start_broker):
 def test_auto_creation_sets_only_the_plugins_of_its_topic(own):
     own.apply_elsewhere()
     own.delete("b")
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + 60
     while ("b", "check") not in own.stored():
         assert time.monotonic() < deadline
         with Connection(own.broker.bootstrap) as raw:

@@ -52,7 +52,7 @@ def test_who_takes_one_port_for_the_other_is_named_in_the_log(broker, pages):
     connection.close()
     for line in ("listener ADMIN serves HTTP, and this client speaks Kafka",
                  "it speaks HTTP: pages need a listener with http = true"):
-        until(lambda text=line: text in broker.log(), 30, show=broker.log)
+        until(lambda text=line: text in broker.log(), show=broker.log)
 
 
 @pytest.mark.parametrize("status, said, ask", (

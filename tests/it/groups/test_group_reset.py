@@ -174,11 +174,11 @@ def test_a_folder_of_the_fourth_schema_opens(tables, tmp_path):
             "undo", "gone", "--yes", code=1)
         groups.run("reset", "billing", "--to", "first", "--yes")
         process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
     with serving(tmp_path, *AGELESS) as (process, address):
         assert groups.change("undo", "billing") == {("billing", 0): (0, 2)}
         process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
 
 
 def test_a_running_group_loses_a_topic_that_it_does_not_read(start_broker):

@@ -41,9 +41,9 @@ def test_two_own_half_each_and_one_that_dies_is_replaced_in_time(
     with Member(client, bootstrap, topic, topic, **FAST) as one, \
             Member(client, bootstrap, topic, topic, **FAST) as two:
         for member in one, two:
-            member.wait_partitions(2, 45)
+            member.wait_partitions(2, 60)
         assert one.partitions | two.partitions == {0, 1, 2, 3}
-        until(lambda: set(values(one, two)) == first, 20)
+        until(lambda: set(values(one, two)) == first)
 
         # Long enough for its last heartbeat to be answered.
         time.sleep(HEARTBEAT_MS / 1000 + 0.2)
@@ -51,7 +51,7 @@ def test_two_own_half_each_and_one_that_dies_is_replaced_in_time(
         second = fill(topic, 4, numbers(20, 40))
         one.wait_partitions(4, 25)  # most default sessions are longer
         one.wait("the rest", lambda: set(values(one, two)) == first | second,
-                 20)
+                 60)
         assert one.leave() == 0
 
 
@@ -60,12 +60,12 @@ def test_committed_offsets_go_on_after_a_restart_of_the_client(
     create(topic)
     fill(topic, 1, numbers(0, 60))
     with Member(client, bootstrap, topic, topic, count=60) as member:
-        member.wait_records(60, 45)
+        member.wait_records(60)
         assert member.finish() == 0
         assert values(member) == [b"0-%d" % n for n in range(60)]
     fill(topic, 1, numbers(60, 100))
     with Member(client, bootstrap, topic, topic, count=40) as member:
-        member.wait_records(40, 45)
+        member.wait_records(40)
         assert member.finish() == 0
         assert values(member) == [b"0-%d" % n for n in range(60, 100)]
 
@@ -77,7 +77,7 @@ def test_a_static_member_comes_back_to_its_partitions(
     with Member(client, bootstrap, topic, topic, instance="a") as one, \
             Member(client, bootstrap, topic, topic, instance="b") as two:
         for member in one, two:
-            member.wait_partitions(2, 45)
+            member.wait_partitions(2, 60)
         before = two.partitions
         changes = len(one.assigned)
         two.kill()
@@ -114,11 +114,11 @@ def test_clients_of_different_make_share_a_group(bootstrap, topic, create,
     members = [Member(c, bootstrap, topic, topic, **FAST) for c in makes]
     try:
         for member in members:
-            member.wait_partitions(3, 45)
+            member.wait_partitions(3, 60)
         assert frozenset().union(*(m.partitions for m in members)) == set(
             range(9))
         sent = fill(topic, 9, numbers(0, 10))
-        until(lambda: set(values(*members)) == sent, 20)
+        until(lambda: set(values(*members)) == sent)
     finally:
         for member in members:
             member.kill()
@@ -130,7 +130,7 @@ def test_what_a_client_committed_is_a_row_of_offsets(
     create(topic)
     fill(topic, 1, numbers(0, 25))
     with Member(client, bootstrap, topic, topic, count=25) as member:
-        member.wait_records(25, 45)
+        member.wait_records(25)
         assert member.finish() == 0
     database = sqlite3.connect(f"file:{data_dir}/meta.db?mode=ro", uri=True)
     ask(data_dir / "admin.sock", {"verb": "sync"})

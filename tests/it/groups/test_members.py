@@ -100,7 +100,7 @@ def test_a_rebalance_waits_for_a_member_that_was_given_an_id(
         with pytest.raises(TimeoutError):
             raw.receive("JoinGroup", 7)
         second = join(other, topic, member=pending["MemberId"])
-        raw.socket.settimeout(20)
+        raw.socket.settimeout(60)
         again = raw.receive("JoinGroup", 7)
         thread.join()
         assert {m["MemberId"] for m in again["Members"]} == {

@@ -209,8 +209,7 @@ def test_fetches_also_fail_between_the_rebalances(site, raw, topic):
         assert calls.fetch(reader, topic)["ErrorCode"] == 0
         grow(raw, topic, 2)
         for _ in range(4):  # one more than there are rebalances
-            until(lambda: calls.fetch(reader, topic)["ErrorCode"] == NOT_LEADER,
-                  20)
+            until(lambda: calls.fetch(reader, topic)["ErrorCode"] == NOT_LEADER)
 
 
 def test_a_leader_with_old_metadata_gets_another_round(site, raw, topic):

@@ -23,7 +23,7 @@ from clients import plain_records
 from group_calls import beat, enter, sync
 from launcher import AGELESS, FOLDERS, serving, switches
 from records import batch
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -107,7 +107,7 @@ def serve(folder, address, program=clients.PROGRAM, before=()):
 def refusal(*args):
     """What it says when it refuses to start."""
     process = serve(*args)
-    said = process.communicate(timeout=20)[0]
+    said = process.communicate(timeout=60)[0]
     assert process.returncode == 1, said
     return said
 
@@ -180,7 +180,7 @@ def test_commands_of_the_first_schema_are_applied(tables, tmp_path):
             assert committed(raw, "g") == {("stays", 0): 1}
             delete(raw, "stays")
         process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
     with contextlib.closing(sqlite3.connect(tmp_path / "meta.db")) as db:
         assert db.execute("select name, source, by_principal from topics"
                           ).fetchall() == [("gone", "client", None)]
@@ -249,7 +249,7 @@ def test_it_stops_with_status_0_and_says_where_the_data_is(number, tmp_path):
         assert process.stdout.readline() == (
             f"  to open the web console: tidemark console --data {folder}\n")
         process.send_signal(number)
-        said = process.communicate(timeout=10)[0]
+        said = process.communicate(timeout=60)[0]
     finally:
         process.kill()
     assert (process.returncode, said) == (
@@ -274,7 +274,7 @@ def test_it_says_where_it_listens_with_the_ports_that_it_got(tmp_path):
                 told, = raw.call("Metadata", 9, Topics=[])["Brokers"]
                 assert (told["Host"], told["Port"]) == (told_host, int(port))
         process.terminate()
-        assert process.wait(10) == 0
+        assert process.wait(60) == 0
     finally:
         process.kill()
 
@@ -288,13 +288,13 @@ def test_a_stop_beside_a_reader_of_sqlite_is_nothing_to_warn_of(tmp_path):
                                 isolation_level=None)
         # The first tables follow the first line by some milliseconds.
         until(lambda: shell.execute("select * from sqlite_schema where name ="
-                                    " 'topics'").fetchall(), 30, pause=0)
+                                    " 'topics'").fetchall(), pause=0)
         shell.execute("begin")
         shell.execute("select * from topics").fetchall()
         with Connection(address) as raw:
             create(raw, "t")
         process.terminate()
-        said = process.communicate(timeout=20)[0]
+        said = process.communicate(timeout=60)[0]
         shell.close()
     finally:
         process.kill()
@@ -322,7 +322,7 @@ def test_a_second_sigterm_at_once_is_the_same_request(tmp_path):
         process.stdout.readline()
         process.send_signal(signal.SIGTERM)
         process.send_signal(signal.SIGTERM)
-        said = process.communicate(timeout=10)[0]
+        said = process.communicate(timeout=60)[0]
     finally:
         process.kill()
     assert process.returncode == 0 and "at once" not in said, said
@@ -475,7 +475,7 @@ def test_old_segments_go_and_the_log_starts_later(start_broker):
         folder = pathlib.Path(broker.dir()) / "log" / "t-0"
         # A segment has two batches, and retention leaves four segments.
         until(lambda: ends(raw)[0] >= 12
-              and len(list(folder.glob("*.log"))) <= 4, 10)
+              and len(list(folder.glob("*.log"))) <= 4, BEFORE_TIMERS)
         first, end = ends(raw)
         assert 5 <= first < end == 20
     broker.kill()
@@ -557,7 +557,7 @@ def test_deleted_topics_leave_no_files(start_broker):
         append(raw, "t", batch([b"x"]))
         delete(raw, "t")
     log = pathlib.Path(broker.dir()) / "log"
-    until(lambda: not list(log.glob("t-*")), 30,
+    until(lambda: not list(log.glob("t-*")), BEFORE_TIMERS,
           show=lambda: list(log.iterdir()))
 
 

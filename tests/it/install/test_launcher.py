@@ -231,7 +231,7 @@ def test_misuse_has_another_status_than_failure(launcher):
 def test_it_ends_by_itself_when_its_life_is_over(launcher):
     _, handle = launcher.start(LIFE="3")
     pid = int(launcher.run("pid", handle, "1"))
-    until(lambda: gone(pid), 15)
+    until(lambda: gone(pid))
     log = (pathlib.Path(handle) / "1" / "log").read_text()
     assert "stopped; the data is in" in log
     assert "LIFE is over" in launcher.run("restart", handle, "1", code=1)

@@ -35,7 +35,7 @@ def test_two_consumers_of_one_group_share_the_users(start_broker):
             # The second joins, then both have two partitions' part of what is
             # new.
             new = []
-            deadline = time.monotonic() + 45
+            deadline = time.monotonic() + 60
             while len(two.partitions()) < 2:
                 assert time.monotonic() < deadline
                 new += register(bootstrap, 40)

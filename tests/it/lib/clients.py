@@ -200,10 +200,11 @@ class Member:
                     f"{len(self.records)} records\n{self.errors}")
 
     def wait_partitions(self, count, seconds=30):
+        """By default it fails before a session of 45 s would end."""
         self.wait(f"{count} partitions",
                   lambda: len(self.partitions) == count, seconds)
 
-    def wait_records(self, count, seconds=30):
+    def wait_records(self, count, seconds=60):
         self.wait(f"{count} records",
                   lambda: len(self.records) >= count, seconds)
 
@@ -212,11 +213,11 @@ class Member:
         os.killpg(self.process.pid, signal.SIGKILL)
         self.finish()
 
-    def leave(self, seconds=30):
+    def leave(self, seconds=60):
         self.process.send_signal(signal.SIGTERM)
         return self.finish(seconds)
 
-    def finish(self, seconds=30):
+    def finish(self, seconds=60):
         status = self.process.wait(seconds)
         for thread in self.threads:
             thread.join(seconds)

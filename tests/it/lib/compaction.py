@@ -64,4 +64,4 @@ def await_compacted(broker, topic, most):
                 and not [*folder.glob("*.cleaned"), *folder.glob("*.swap")]
                 and served_bytes(broker, topic, int(files[-1].stem)) <= most)
 
-    until(is_compacted, 30, pause=0.05, ignore=FileNotFoundError)
+    until(is_compacted, pause=0.05, ignore=FileNotFoundError)

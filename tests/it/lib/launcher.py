@@ -55,7 +55,7 @@ class Broker:
             told = self.log()[before:]
             return len(re.findall(pattern, told)) == count
 
-        until(have_arrived, 30, pause=0)
+        until(have_arrived, pause=0)
 
     def assert_clean(self):
         """It was stopped, and all was closed: a stop that gives up at its

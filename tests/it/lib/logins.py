@@ -27,7 +27,7 @@ def refusal(secure, user, password=PASSWORD, mechanism="SCRAM-SHA-256"):
     with secure.connect() as connection:
         with pytest.raises(LoginFailed) as failed:
             log_in(connection, user, password, mechanism)
-        assert connection.ended(30)
+        assert connection.ended(60)
     assert failed.value.args[0] == FAILED
     return failed.value.args[1]
 

@@ -31,4 +31,4 @@ def select(broker, query, *values):
 
 
 def wait_rows(broker, query, expected):
-    until(lambda: rows_now(broker, query) == expected, 30, pause=0.01)
+    until(lambda: rows_now(broker, query) == expected, pause=0.01)

@@ -41,7 +41,7 @@ class Folder:
         """Sends SIGHUP; what is told up to a line that matches last."""
         before = len(self.broker.log())
         os.kill(int(self.broker.pid()), signal.SIGHUP)
-        told = until(lambda: re.search(last, self.broker.log()[before:]), 30,
+        told = until(lambda: re.search(last, self.broker.log()[before:]),
                      show=self.broker.log).string
         return told
 

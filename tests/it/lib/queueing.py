@@ -29,7 +29,7 @@ def await_start(member, raw, offset):
         assert member.fetch(wait=20) == []
         return calls.committed(raw, member.group).get(
             (member.topics[0], 0)) == offset
-    until(is_there, 30)
+    until(is_there)
 
 
 def got(answer):

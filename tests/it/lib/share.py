@@ -17,7 +17,7 @@ import time
 import uuid
 
 import records
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 from wire import Closed, Connection
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
@@ -261,7 +261,7 @@ class Member:
                 self.drop_session(address)
         return jobs
 
-    def take(self, count, seconds=30, **fields):
+    def take(self, count, seconds=BEFORE_TIMERS, **fields):
         """Fetches until it has `count` records."""
         jobs, deadline = [], time.monotonic() + seconds
         while len(jobs) < count:

@@ -36,7 +36,7 @@ def rows(folder, query, *options):
 
 
 def wait_rows(folder, query):
-    return until(lambda: rows(folder, query), 30, what=query)
+    return until(lambda: rows(folder, query), what=query)
 
 
 class Terminal:
@@ -92,4 +92,4 @@ def tuples(broker, query):
 def wait_tuples(folder, query, *expected):
     """Waits until the query gives these rows."""
     until(lambda: [tuple(row.values()) for row in rows(folder, query)]
-          == list(expected), 30)
+          == list(expected))

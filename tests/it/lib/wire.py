@@ -265,7 +265,9 @@ class Closed(Exception):
 
 
 class Connection:
-    """One connection. `call` asks and waits; `send` and `receive` pipeline."""
+    """One connection. `call` asks and waits; `send` and `receive` pipeline.
+    The default time-out is below the 30 s of locks and of limits.frame_wait,
+    so a test fails if only such a timer brings an answer."""
 
     def __init__(self, bootstrap, timeout=20, client_id="raw"):
         host, _, port = bootstrap.rpartition(":")
@@ -337,8 +339,9 @@ class Connection:
         self.send(name, version, **values)
         return self.receive(name, version)
 
-    def ended(self, seconds=10):
-        """Whether the broker closes the connection, saying nothing more."""
+    def ended(self, seconds=20):
+        """Whether the broker closes the connection, saying nothing more. The
+        default ends before limits.frame_wait would close it."""
         self.socket.settimeout(seconds)
         try:
             return self.socket.recv(1) == b""

@@ -130,4 +130,4 @@ def test_a_journal_with_a_problem_stops_its_partition(broker, producer):
     path.write_bytes(sound)
     broker.restart()
     with Connection(broker.bootstrap) as raw:
-        until(lambda: produce(raw, "t", more)["ErrorCode"] == 0, 30, pause=0)
+        until(lambda: produce(raw, "t", more)["ErrorCode"] == 0, pause=0)

@@ -109,7 +109,7 @@ def test_a_topic_that_grows_uses_its_new_partitions(folder, start_broker):
     numbers = itertools.count(1)
     assert home(0) == PARTITIONS - 1
     client.run("admin", broker.bootstrap, "grow", "orders", PARTITIONS + 2)
-    until(lambda: home(0) == PARTITIONS + 1, 30, pause=0,
+    until(lambda: home(0) == PARTITIONS + 1, pause=0,
           what="the plugin is loaded again")
     assert home(PARTITIONS) == PARTITIONS + 1
     broker.restart()
@@ -198,7 +198,7 @@ def test_guard_names_only_clients_that_hash_differently(folder, start_broker):
     with Connection(broker.bootstrap, client_id="odd") as raw:
         append(raw, "orders", records.batch([b"v"] * 2, key=[b"k1", None]))
     until(lambda: 'client "odd" sent 1 of 2 records to partition 0'
-          in broker.log(), 30, show=broker.log)
+          in broker.log(), show=broker.log)
 
 
 def test_the_broker_decides_as_plugin_run_does(folder, start_broker):

@@ -186,6 +186,6 @@ def test_an_endless_close_holds_up_no_loop(folder):
     folder.config("topics = { a = { partitioner = false } }")
     before = len(folder.broker.log())
     folder.hang_up("1 partitioner changed")
-    until(lambda: "endless: close failed" in folder.broker.log()[before:], 30)
+    until(lambda: "endless: close failed" in folder.broker.log()[before:])
     assert process.spent_ms("loop-") < TURN_MS
     assert folder.home("a") == 0

@@ -19,7 +19,7 @@ def test_creates_lists_and_deletes(client, bootstrap, topic, raw):
                       AllowAutoTopicCreation=False)
     assert len(answer["Topics"][0]["Partitions"]) == 3
     client.run("admin", bootstrap, "delete", topic)
-    until(lambda: topic not in names(client, bootstrap), 30)
+    until(lambda: topic not in names(client, bootstrap))
 
 
 @pytest.mark.clients(admin=False)
@@ -34,7 +34,7 @@ def test_changes_configs_and_adds_partitions(client, bootstrap, topic, create,
     create(topic)
     client.run("admin", bootstrap, "set", topic, "retention.ms", 54321)
     until(lambda: dict(client.run("admin", bootstrap, "configs", topic)).get(
-        "retention.ms") == "54321", 30)
+        "retention.ms") == "54321")
     client.run("admin", bootstrap, "grow", topic, 3)
     answer = raw.call("Metadata", 9, Topics=[{"Name": topic}],
                       AllowAutoTopicCreation=False)

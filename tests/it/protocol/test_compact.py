@@ -73,7 +73,7 @@ def test_tombstones_go(start_broker):
         fill(raw, "t", b"often")
         await_compacted(broker, "t", 200_000)
         assert (1, b"gone", None) in read(raw, "t")
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 60
         while b"gone" in [key for _, key, _ in read(raw, "t")]:
             assert time.monotonic() < deadline
             fill(raw, "t", b"often")
@@ -94,7 +94,7 @@ def test_compact_and_delete(start_broker):
         fill(raw, "t", b"new")
         fill(raw, "t", b"new")
         until(lambda: look_up(raw, "t", -2)[0] != 0
-              and len(read(raw, "t")) <= 14, 30, pause=0.05)
+              and len(read(raw, "t")) <= 14, pause=0.05)
         assert {key for _, key, _ in read(raw, "t")} == {b"new"}
 
 

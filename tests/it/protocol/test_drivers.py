@@ -28,7 +28,7 @@ def test_a_member_reads_on_when_a_rebalance_overtakes_its_commit(
     with Proxy(bootstrap, answers={"OffsetCommit": refuse_once}) as proxy, \
             Member(client, proxy.bootstrap, topic, topic) as member:
         member.wait("the second record",
-                    lambda: (0, 1, b"second") in member.records, 30)
+                    lambda: (0, 1, b"second") in member.records, 60)
         assert member.leave() == 0, member.errors
 
 

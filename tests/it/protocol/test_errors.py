@@ -297,7 +297,7 @@ def ready(ask):
     """Apache Kafka makes its topics for groups when they are first asked
     for."""
     until(lambda: ask("FindCoordinator", 3, Key="g", KeyType=0) == [0] and ask(
-        "Heartbeat", 3, GroupId="g", GenerationId=1, MemberId="m") == [25], 20)
+        "Heartbeat", 3, GroupId="g", GenerationId=1, MemberId="m") == [25])
 
 
 @pytest.fixture

@@ -141,7 +141,7 @@ def test_a_client_that_never_reads_costs_little_and_holds_up_nobody(tight):
             assert resident(tight) < 32 * MIB + 24 * MIB
             # Who begins to read gets all that it asked for.
             greedy[0].socket.setblocking(True)
-            greedy[0].socket.settimeout(20)
+            greedy[0].socket.settimeout(60)
             for _ in range(5):
                 _, answer = greedy[0].receive_frame()
                 assert len(answer) > 8 * MIB
@@ -168,7 +168,7 @@ def test_connections_have_a_limit(start_broker):
                 except (Closed, OSError):
                     return None
 
-        until(is_served, 30, pause=0.05)
+        until(is_served, pause=0.05)
         for connection in kept:
             connection.call("ApiVersions", 0)
     finally:

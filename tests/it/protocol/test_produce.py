@@ -107,7 +107,7 @@ def test_acks_0_is_not_answered(topic, create, raw, fetch):
             topic, batch([b"%d" % i]), acks=0))
     raw.call("ApiVersions", 0)
     # What is not acknowledged may still be on its way to the disk.
-    until(lambda: len(fetch()) >= 20, 30)
+    until(lambda: len(fetch()) >= 20)
     assert values(fetch()) == [b"%d" % i for i in range(20)]
 
 

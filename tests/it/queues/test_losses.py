@@ -184,7 +184,7 @@ def test_a_job_that_is_due_after_its_record_expires(site, queue):
         if "backoff" in queue:
             member.acknowledge(member.take(2), share.RELEASE)
         until(lambda: not member.fetch()
-              and site.problems() == [("retention", "due")], 20)
+              and site.problems() == [("retention", "due")])
         site.declare(hours=220)
         assert site.problems() == []
         site.expire(2)
@@ -205,7 +205,7 @@ def test_one_late_job_is_found_among_many_that_are_in_time(site):
     put(1500, hours=0, due_hours=70)
     with site.member() as member:
         until(lambda: not member.fetch()
-              and site.query("select delayed from queues") == [(1501,)], 20)
+              and site.query("select delayed from queues") == [(1501,)])
         assert site.problems() == [("retention", "due")]
 
 
@@ -275,7 +275,7 @@ def test_a_reader_of_a_view_loses_no_records_that_it_has_passed(site):
         more="views = { v = { from = 't', where = { key = 'wanted' } } }",
         pipeline="from = 'v'")
     site.put(3)
-    until(lambda: site.call(calls.committed, PIPELINE) == {("v", 0): 3}, 20)
+    until(lambda: site.call(calls.committed, PIPELINE) == {("v", 0): 3})
     site.declare(pipeline="from = 'v', paused = true")
     site.status(state="paused", pid=None)
     site.put(1)
@@ -334,7 +334,7 @@ def test_output_that_is_too_old_for_its_target_is_reported(site):
     site.declare(hours=2000, pipeline="")
     time.sleep(1.1)  # a younger segment would also take the new commit marker
     site.put(5, hours=1000)
-    until(lambda: site.problems() == [("lost_work", "old_output")], 20)
+    until(lambda: site.problems() == [("lost_work", "old_output")])
     assert site.losses() == [(PIPELINE, 0, 5, "old_output", 0)]
     site.accept("out")
     site.doctor(0)

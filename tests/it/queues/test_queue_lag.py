@@ -46,7 +46,7 @@ def test_a_partition_without_a_queue_lags_from_its_start(start_broker):
         append(raw, "t", batch([b"old"] * 5), partition=1)
         with share.Member(broker.bootstrap, "g", "t") as member:
             until(lambda: member.fetch() or tuples(
-                broker, "select count(offset) from lag") == [(2,)], 30)
+                broker, "select count(offset) from lag") == [(2,)])
         assert ask(f"{broker.dir()}/admin.sock", {
             "verb": "group.reset", "groups": [{"group": "g", "topics": [
                 {"topic": "t", "offsets": [[1, 5, None]]}]}]})[-1]["done"]

@@ -9,7 +9,7 @@ from share import RELEASE, offsets
 from share_calls import describe, starts
 from share_workers import CLIENTS, Worker, start_driver
 from viewing import put
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -41,8 +41,8 @@ def test_jobs_that_were_fetched_ahead_survive(bootstrap, raw, topic, way):
     done = []
     for left in range(19, -1, -1):
         member = share.Member(bootstrap, topic, topic)
-        done += member.take(1, 10)
-        ahead = member.take(left, 10)
+        done += member.take(1)
+        ahead = member.take(left)
         member.acknowledge(done[-1:])
         leave(member, ahead, way)
     assert sorted(offsets(done)) == list(range(20))
@@ -95,8 +95,8 @@ def test_a_release_counts_although_the_close_sends_it(
         worker.close()
     with share.Member(bootstrap, topic, topic) as member:
         for _ in range(4):
-            member.acknowledge(member.take(2, 10), RELEASE)
-        until(lambda: is_done(raw, topic), 10)
+            member.acknowledge(member.take(2), RELEASE)
+        until(lambda: is_done(raw, topic), BEFORE_TIMERS)
 
 
 def test_a_job_that_is_always_second_gets_its_turn(bootstrap, raw, topic):
@@ -125,7 +125,7 @@ def test_a_job_keeps_its_retries_through_leaves_and_a_restart(start_broker):
     with (share.Member(broker.bootstrap, "t", "t") as member,
           Connection(broker.bootstrap) as raw):
         for _ in range(5):
-            member.acknowledge(member.take(2, 10), RELEASE)
+            member.acknowledge(member.take(2), RELEASE)
         until(lambda: is_done(raw, "t"))
 
 
@@ -151,4 +151,4 @@ def test_level_9_counts_every_delivery(start_broker):
             for _ in range(2):
                 with share.Member(bootstrap, "t", "t") as member:
                     member.take(2)
-            until(lambda: is_done(raw, "t"), 20)
+            until(lambda: is_done(raw, "t"), BEFORE_TIMERS)

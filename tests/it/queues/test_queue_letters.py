@@ -46,7 +46,7 @@ def letters(raw, topic, count, partition=0):
             found.extend(record[1:] for batch in batches(part)
                          for record in batch.records(headers=True))
         return len(found) >= count
-    until(has_all, 30)
+    until(has_all)
     return found
 
 
@@ -59,8 +59,7 @@ def name_target(raw, group, copies="true", **more):
 
 def await_problem(broker, text):
     until(lambda: text in str(calls.ask(
-        pathlib.Path(broker.dir(), "admin.sock"), {"verb": "live.problems"})),
-        20)
+        pathlib.Path(broker.dir(), "admin.sock"), {"verb": "live.problems"})))
 
 
 @pytest.mark.parametrize("copies", ["false", "true"])

@@ -17,7 +17,7 @@ from secure import BOSS, secure  # noqa: F401
 from share_calls import alter, beat, delete, describe, starts
 from sql_command import wait_tuples
 from txn import producer  # noqa: F401
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 from wire import Connection
 
 # ruff: noqa: F811
@@ -224,7 +224,7 @@ def test_a_group_has_its_own_session_and_interval(raw, group):
                                    "share.heartbeat.interval.ms": 200})
     joined = beat(raw, group)
     assert joined["HeartbeatIntervalMs"] == 200
-    until(lambda: describe(raw, group)["GroupState"] == "Empty", 30)
+    until(lambda: describe(raw, group)["GroupState"] == "Empty", BEFORE_TIMERS)
     assert beat(raw, group, 2)["ErrorCode"] == UNKNOWN_MEMBER
 
 

@@ -13,7 +13,7 @@ from secure import BOSS, running
 from share import ACCEPT, REJECT
 from viewing import put
 from views import Site
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -61,7 +61,7 @@ def test_only_the_group_that_fills_the_memory_waits(
         with share.Member(site.broker.bootstrap, "small", "mail") as small:
             for count in 1, 300:  # more than the 100 that any queue gets
                 put(raw, "mail", *[[b"job"]] * count)
-                small.take(count, 10)
+                small.take(count)
         assert "raise limits.memory" in problems(site)
         (least, total), = site.rows("""select min(open), sum(open) from queues
                                        where group_id = 'keyed'""")
@@ -92,7 +92,8 @@ def test_the_log_counts_each_dropped_job(end):
             site.broker.stop()
         elif end == "delete":
             calls.delete(raw, "t")
-        until(lambda: (dropped("mails"), dropped("payments")) == (5, 1), 20)
+        until(lambda: (dropped("mails"), dropped("payments")) == (5, 1),
+              BEFORE_TIMERS)
         for member in members:
             member.disconnect()
 
@@ -116,7 +117,7 @@ def test_a_replay_names_the_other_readers(tmp_path, start_broker):
     until(lambda: (
         "would get the dead jobs again, also:\n  group audit\n"
         "  pipeline copy\n  pipeline new\n  group viewer\nNothing was changed"
-    ) in site.run("dlq", "replay", "mail", "--dry-run"), 20)
+    ) in site.run("dlq", "replay", "mail", "--dry-run"))
     answer("kept2", "mail", REJECT)  # now each gets the other's job
     summary = json.loads(site.run("dlq", "replay", "mail", "--json"))
     assert summary["other_readers"] == [

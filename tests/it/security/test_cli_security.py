@@ -21,6 +21,8 @@ from waiting import until
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
 
+LIMIT_S = 50  # less than the minute for which a command retries
+
 
 class Laptop:
     """Another machine: it has profiles, but no data folder."""
@@ -34,7 +36,7 @@ class Laptop:
     def run(self, *args, code=0, data="", **env):
         done = subprocess.run(
             [clients.PROGRAM, *map(str, args)], input=data, text=True,
-            capture_output=True, timeout=50, cwd=self.path,
+            capture_output=True, timeout=LIMIT_S, cwd=self.path,
             env={**self.env, **env})
         assert done.returncode == code, done.stdout + done.stderr
         return done.stdout + done.stderr
@@ -388,7 +390,7 @@ def test_a_pasted_password_may_have_blanks_around_it(laptop, closed):
         os.close(terminal)
         assert adder.stderr.read(len("Password: ")) == b"Password: "
         os.write(keyboard, b" a b \n")
-        adder.communicate(timeout=50)
+        adder.communicate(timeout=LIMIT_S)
     os.close(keyboard)
     assert '"password":"a b"' in laptop.file.read_text()
 
@@ -440,7 +442,8 @@ def test_a_long_consume_logs_in_again(laptop, start_plain):
             try:
                 until(lambda: len(logins) >= len(connections) + 2)
                 laptop.run("produce", "t", "late", "--data", broker.dir())
-                assert consumer.communicate(timeout=50)[0] == "early\nlate\n"
+                printed = consumer.communicate(timeout=LIMIT_S)[0]
+                assert printed == "early\nlate\n"
             finally:
                 consumer.kill()
 

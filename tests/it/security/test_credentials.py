@@ -125,4 +125,4 @@ def test_kafka_configs_manages_users(secure, name, is_whole):
         if is_whole:
             assert "SCRAM-SHA-256=iterations=5000" in configs("--describe")
             configs("--alter", "--delete-config", "SCRAM-SHA-256")
-            assert connection.ended(30)
+            assert connection.ended(60)

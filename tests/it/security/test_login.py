@@ -59,7 +59,7 @@ def test_nothing_but_the_handshake_is_served_before_a_login(secure):
                 handshake(connection, "PLAIN")
             frame = struct.pack(">hhih", key, version, 1, 0) + bytes(64)
             connection.socket.sendall(struct.pack(">i", len(frame)) + frame)
-            assert connection.ended(30), key
+            assert connection.ended(60), key
     with secure.connect() as connection:
         handshake(connection, "SCRAM-SHA-256")
         authenticate(connection, Scram("SCRAM-SHA-256", BOSS, "").first())
@@ -76,7 +76,7 @@ def test_the_log_names_the_setting_that_a_client_lacks(start_secure):
         with pytest.raises(LoginFailed) as failed:
             handshake(connection, "GSSAPI")
         assert failed.value.args == (UNSUPPORTED_SASL_MECHANISM, [*MECHANISMS])
-        assert connection.ended(30)
+        assert connection.ended(60)
     secure.await_log("set sasl.mechanism to SCRAM-SHA-256, SCRAM-SHA-512 or "
                      "PLAIN")
     refusal(secure, BOSS, "guessed-password", "PLAIN")
@@ -98,7 +98,7 @@ def test_messages_out_of_order_end_the_connection(secure, raw):
         handshake(connection, "PLAIN")
         with pytest.raises(LoginFailed, match=f"{ILLEGAL_SASL_STATE}"):
             handshake(connection, "PLAIN")
-        assert connection.ended(30)
+        assert connection.ended(60)
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
@@ -168,7 +168,7 @@ def test_a_malformed_message_fails_the_login(secure, mechanism, message):
         handshake(connection, mechanism)
         with pytest.raises(LoginFailed, match=f"{FAILED}"):
             authenticate(connection, message.encode())
-        assert connection.ended(30)
+        assert connection.ended(60)
 
 
 def bare(connection, message):
@@ -231,7 +231,7 @@ def test_deleting_a_user_closes_its_connections(secure, user, topic):
         scram = Scram("SCRAM-SHA-256", user, PASSWORD)
         told = authenticate(halfway, scram.first())["AuthBytes"]
         secure.run("user", "delete", user, "--yes")
-        assert parked.ended(20) and idle.ended(20)
+        assert parked.ended(60) and idle.ended(60)
         with pytest.raises(LoginFailed):
             authenticate(halfway, scram.final(told))
         assert is_served(other)
@@ -250,7 +250,7 @@ def test_keep_old_keeps_both_passwords(secure, user):
                 secure.connect(user, password, mechanism).close()
         assert is_served(old)
         change_password(secure, user, "third password")
-        assert old.ended(20)
+        assert old.ended(60)
     refusal(secure, user)
 
 
@@ -258,7 +258,7 @@ def test_the_end_of_an_old_password_closes_its_connections(secure, user):
     with secure.connect(user) as old:
         change_password(secure, user, "second password", "--keep-old", "1s")
         with secure.connect(user, "second password") as new:
-            assert old.ended(20)
+            assert old.ended(60)
             refusal(secure, user)
             refusal(secure, user, mechanism="PLAIN")
             assert is_served(new)

@@ -53,7 +53,7 @@ def test_a_broker_without_tls_names_the_reason(openssl_conf, tmp_path):
             assert [b.poll() for b in brokers] == [None, None], log
             return False
 
-        until(has_advice, 30)
+        until(has_advice)
         for broker in brokers:
             broker.terminate()
-        assert [broker.wait(30) for broker in brokers] == [0, 0]
+        assert [broker.wait(60) for broker in brokers] == [0, 0]

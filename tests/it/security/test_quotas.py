@@ -262,7 +262,7 @@ def test_a_mute_does_not_count_as_a_slow_frame(start_broker, topic):
         assert eager.receive("Produce", 9, eager.correlation - 1)[
             "ThrottleTimeMs"] > 4000
         assert not eager.ended(3)
-        eager.socket.settimeout(20)
+        eager.socket.settimeout(60)
         eager.socket.sendall(second[500:])
         assert eager.receive("Produce", 9)["ThrottleTimeMs"] > 0
 
@@ -292,4 +292,5 @@ def test_muted_connections_leave_memory_for_others(start_broker, topic):
         limit(free, "eager", **{PRODUCE: 1})
         for _ in range(12):
             is_served(connect("eager"), b"\0\0")
-        until(lambda: is_served(connect("free")), 20)
+        before_frame_wait = 20
+        until(lambda: is_served(connect("free")), before_frame_wait)

@@ -54,5 +54,5 @@ def test_a_held_wal_is_reported_until_its_reader_ends(start_broker):
         commit_all(raw, 5000)
         wait_rows(broker, "select min(offset) from offsets", [(5000,)])
         cursor.close()
-    until(lambda: not is_held(), 30, pause=0.1)  # without a further write
+    until(lambda: not is_held(), pause=0.1)  # without a further write
     assert "its WAL" not in str(problems(broker.bootstrap, broker.dir()))

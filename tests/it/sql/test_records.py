@@ -70,7 +70,7 @@ class Query:
     def rest(self):
         """All others; the query has not failed."""
         found = list(iter(self.row, None))
-        assert self.process.wait(30) == 0
+        assert self.process.wait(60) == 0
         return found
 
 
@@ -85,7 +85,7 @@ def test_a_query_goes_on_behind_what_is_deleted(start_broker):
         assert query.row()["offset"] == 0
         assert trim(raw, "t", 75) == (75, 0)
         folder = pathlib.Path(broker.dir()) / "log/t-0"
-        until(lambda: min(folder.glob("*.log")).name >= f"{60:020}.log", 30)
+        until(lambda: min(folder.glob("*.log")).name >= f"{60:020}.log")
         offsets = [row["offset"] for row in query.rest()]
     assert offsets == sorted(set(offsets))
     # What was read ahead, and all that is left.

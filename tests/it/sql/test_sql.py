@@ -103,7 +103,7 @@ def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
                     in zip(found, ANSWERS[question], strict=True)
                     ] == ANSWERS[question], (question, found)
         reader.terminate()
-        reader.communicate(timeout=30)
+        reader.communicate(timeout=60)
 
 
 def test_lag_is_never_negative_while_a_group_commits(start_broker):

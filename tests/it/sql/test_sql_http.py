@@ -556,7 +556,7 @@ def test_a_reader_that_stalls_takes_little_memory_and_loses_its_place(shop):
         assert Process(shop.broker).peak_mib() - before < 32
     for answer in answers:
         answer.close()
-    until(lambda: not jobs(shop.pid), 30)
+    until(lambda: not jobs(shop.pid))
 
 
 def test_the_limit_of_memory_gets_503(shop):

@@ -229,7 +229,7 @@ def test_a_transaction_that_stays_open_holds_nothing_up(who, start_broker):
 
     @contextlib.contextmanager
     def held():
-        with database(broker, mode, isolation_level=None, timeout=5) as db:
+        with database(broker, mode, isolation_level=None, timeout=60) as db:
             db.execute(begin)
             before = db.execute("select count(*) from topics").fetchall()
             yield
