@@ -1,7 +1,9 @@
 /* A library to preload into the release binary: it shifts the wall clock.
  *
  *   CLOCK_FILE  holds the shift in seconds, as a native int64_t. A test may
- *               overwrite it while the process runs. */
+ *               overwrite it while the process runs.
+ *   CLOCK_HELD  if it is set, the wall clock stays at the time of the start,
+ *               plus the shift. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -11,6 +13,7 @@
 #include <unistd.h>
 
 static const volatile int64_t *shift;
+static struct timespec held; /* zero: the clock runs */
 
 __attribute__((constructor)) static void clock_start(void)
 {
@@ -21,6 +24,9 @@ __attribute__((constructor)) static void clock_start(void)
         shift = mmap(NULL, sizeof(*shift), PROT_READ, MAP_SHARED, fd, 0);
         close(fd);
     }
+    if (getenv("CLOCK_HELD") != NULL) {
+        syscall(SYS_clock_gettime, CLOCK_REALTIME, &held);
+    }
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now)
@@ -28,6 +34,7 @@ int clock_gettime(clockid_t clock, struct timespec *now)
     int result = (int)syscall(SYS_clock_gettime, clock, now);
 
     if (shift != NULL && clock == CLOCK_REALTIME) {
+        *now = held.tv_sec != 0 ? held : *now;
         now->tv_sec += *shift;
     }
     return result;

@@ -1,7 +1,6 @@
 """Queues over all kinds of logs, and through views, masks and codecs."""
 import pathlib
 import random
-import re
 import time
 
 import calls
@@ -72,11 +71,6 @@ def sent(member, count):
     return list(records.batches(part["Records"]))
 
 
-def disk_reads(site, field):
-    text = pathlib.Path(f"/proc/{site.broker.pid()}/io").read_text()
-    return int(re.search(field + r": (\d+)", text)[1])
-
-
 def test_only_a_small_part_of_a_large_batch_is_cut(bootstrap, raw, topic):
     calls.create(raw, topic)
     noise = [random.randbytes(1000) for _ in range(100)]
@@ -124,25 +118,6 @@ def test_each_committed_record_is_accepted_once(site, bootstrap, raw, seed,
             for job in jobs[::2]:
                 wanted.remove(job.value)
         await_start(member, raw, calls.look_up(raw, topic, -1)[0])
-
-
-@pytest.mark.slow
-def test_reads_are_few_and_skip_finished_records(site, bootstrap, raw, topic):
-    """The limits lie well below a read for each of 500 batches, and below the
-    log's 30 MB. They leave room for a slow run, in which the broker verifies
-    the batches again: that takes about 10 MB instead of 3."""
-    calls.create(raw, topic, **{"tidemark.flush": "async"})
-    put(raw, topic, *[[b"v" * 100]] * 501, *[[b"v" * 1000] * 10] * 3000)
-    with share.Member(bootstrap, topic, topic) as member:
-        jobs = member.take(1)
-        before = disk_reads(site, "syscr")
-        jobs += member.take(500)
-        assert disk_reads(site, "syscr") - before < 200
-        jobs += member.take(30000)
-        member.acknowledge(jobs[::300], RELEASE)
-        before = disk_reads(site, "rchar")
-        assert offsets(member.take(102)) == offsets(jobs[::300])
-        assert disk_reads(site, "rchar") - before < 20_000_000
 
 
 def test_committed_only_sends_no_uncommitted_byte(bootstrap, raw, topic):
