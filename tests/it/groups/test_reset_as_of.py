@@ -1,6 +1,8 @@
 """`group reset --as-of` puts a group where `lag_history` saw it."""
 
+import contextlib
 import datetime
+import sqlite3
 import time
 
 import pytest
@@ -8,7 +10,7 @@ import pytest
 from calls import append, commit, committed, create, delete, trim
 from commands import Cli, Groups
 from group_calls import leave, reads, settle
-from lag_samples import QUICK, now_ms, sampled
+from lag_samples import QUICK, now_ms, query, sampled
 from launcher import Broker
 from records import batch
 from wire import Connection
@@ -133,6 +135,23 @@ def test_a_time_without_samples_is_refused(night):
     assert "is in the future" in refusal(ODD, date(now_ms() + 3_600_000), 2)
     for when in ("first", "yesterday", "1767225600", ""):
         assert "expected a time" in refusal(ODD, when, 2)
+
+
+def test_a_sample_whose_rows_cannot_be_read_is_refused(start_broker):
+    """The query only warns of them, and the group would go to the start."""
+    broker = start_broker(**QUICK)
+    with Connection(broker.bootstrap) as raw:
+        make(raw, "t")
+        assert commit(raw, "g", "t", 10) == 0
+    then = sampled(broker.dir())
+    history = sqlite3.connect(f"{broker.dir()}/history.db", timeout=60)
+    with contextlib.closing(history), history:
+        history.execute("update changes set change = x'ff'")
+    assert query(broker.dir(), f"select sample_at({then})") == ([(then,)], "")
+    assert "lag_history has no samples" in Groups(broker.dir()).run(
+        "reset", "g", "--as-of", then, "--yes", code=1
+    )
+    assert offsets(broker, "g") == {("t", 0): 10}
 
 
 @pytest.mark.parametrize("write", [date, str])

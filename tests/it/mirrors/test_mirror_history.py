@@ -165,6 +165,26 @@ def test_leader_epochs_reveal_an_old_disk_and_the_right_one_ends_the_stop(
     assert [value for _, value in seen(copy, count=4)] == list("abcd")
 
 
+def test_a_source_with_a_lower_leader_epoch_stops_the_copy(
+        tmp_path, start_broker):
+    source = source_with(tmp_path, start_broker, "tidemark.flush=async")
+    put(source, "a")
+    save(source, tmp_path / "disk")
+    source.broker.kill()  # so a new leader epoch begins
+    source.broker.restart()
+    put(source, "b")
+    copy = copy_of(source, tmp_path, start_broker)
+    put(source, "c")  # the copy stores the epoch before it fetches this
+    await_same(source.bootstrap, copy.bootstrap, "t")
+    copy.broker.stop()
+    swap(source, tmp_path / "disk")
+    put(source, "xyz")
+    copy.broker.restart()
+    problem = copy.mirrored("t", state="stopped")["problem"]
+    assert "leader epoch 0, and the copy has records of epoch 1" in problem
+    assert seen(copy) == [(0, "a"), (1, "b"), (2, "c")]
+
+
 def test_a_copy_without_records_does_not_resume_by_itself(
         tmp_path, start_broker):
     source = source_with(tmp_path, start_broker)

@@ -344,6 +344,28 @@ def test_after_force_a_pipeline_goes_on_or_names_the_difference(
     standby.status(state="running")
 
 
+def test_after_force_a_pipeline_stops_if_its_output_cannot_be_compared(
+        tmp_path, start_broker):
+    """The checkpoint has no mark for a partition that a partitioner chose."""
+    config = SUMS.replace("out = { partitions = 1 }", """out = {
+      partitions = 2, partitioner = inline [[
+        return function(_, _, _, r) return 1 - r.partition end ]] }""")
+    main = site_with(tmp_path / "main", start_broker, config)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        config + setting(main.bootstrap))
+    main.send_ones(1, keys=1)
+    main.check_sums(1, keys=1)
+    for place in ("src", 0), ("out", 0), ("out", 1), ("p.state", 0):
+        await_same(main.bootstrap, standby.bootstrap, *place)
+    until(lambda: standby.rows("sql", "select 1 from offsets where offset = 1"))
+    main.broker.kill()
+    said = standby.run("mirror", "promote", "old", "--force", "--yes")
+    assert '"out" may repeat or lack the last output' in said
+    standby.run("cluster", "accept-loss", "p", "--yes")
+    standby.send_ones(1, keys=1)
+    standby.check_sums(2, keys=1)
+
+
 def test_a_pipeline_whose_state_was_not_copied_does_not_start(
         tmp_path, start_broker):
     main = site_with(tmp_path / "main", start_broker, SUMS)

@@ -3,15 +3,19 @@ import json
 
 import pytest
 
+from clients import free_port
 from mirrors import Site, setting
 from registries import AdminRegistry, body, record
+from secure import Secure, log_in
 from waiting import until
+from wire import Connection
 
 pytestmark = pytest.mark.ours
 
 CHARGED = record("Payment", charged="int")
 REFUNDED = record("Payment", refunded="int")
 FORTY_TWO = "AAAAAAFU"  # 42 with the id 1, in Base64
+CLUSTER_DENIED = 31
 
 
 def pair(path, start):
@@ -180,3 +184,24 @@ def test_a_conflict_in_a_topic_that_is_not_copied_is_no_problem(
     assert standby.mirrored("t", state="copying")["problem"] is None
     assert "schema" not in standby.run("mirror", "status")
     assert len(versions(standby)) == 1
+
+
+def test_enforce_gives_schemas_only_to_clients_that_have_logged_in(
+        start_broker):
+    def ask(connection, ids):
+        answer = connection.call("DescribeCluster", 1, WantsSchemas=True,
+                                 SchemaIds=ids)
+        return answer["SchemasError"], answer["Schemas"]
+
+    plain = f"127.0.0.1:{free_port()}"
+    broker = start_broker(**{
+        "security.mode": "enforce", "listeners.1.sasl": "true",
+        "listeners.2.name": "OPEN", "listeners.2.bind": plain})
+    Secure(broker).add_user("ann")
+    schema = AdminRegistry(broker.dir()).register("t-value", CHARGED)
+    with Connection(broker.bootstrap) as ann, Connection(plain) as anonymous:
+        log_in(ann, "ann")
+        for ids, text in ([], b"t-value"), ([schema], b"charged"):
+            error, schemas = ask(ann, ids)
+            assert error == 0 and text in schemas
+            assert ask(anonymous, ids) == (CLUSTER_DENIED, b"")
