@@ -29,6 +29,22 @@ def test_it_is_small_and_not_root(record_property):
     assert podman("run", "--network=none", IMAGE, "id", "-u") == "1000\n"
 
 
+def test_its_tag_and_labels_name_the_version_and_the_commit():
+    version, commit = re.fullmatch(
+        r"tidemark (\S+) \(commit ([0-9a-f]{12}\S*)\)\n",
+        podman("run", "--network=none", IMAGE, "--version")).groups()
+    image = inspect(f"{IMAGE}:{version}")
+    assert image["Id"] == inspect(IMAGE)["Id"]
+    assert image["Labels"]["org.opencontainers.image.version"] == version
+    assert image["Labels"]["org.opencontainers.image.revision"] == commit
+
+
+def test_sql_knows_the_time_zone():
+    start_trial("--env=TZ=Europe/Berlin")
+    assert sql("tidemark", "select time('2025-01-01 12:00', 'localtime')") == [
+        ("13:00:00",)]
+
+
 def test_it_lists_the_libraries_in_the_program():
     status = podman("run", "--network=none", IMAGE, "sh", "-c",
                     "cat /var/lib/dpkg/status.d/*")
@@ -50,6 +66,7 @@ def test_a_listener_without_a_login_needs_its_word():
 
 @pytest.mark.parametrize("path, options, reason", (
     ("/etc/tidemark", (), "chmod -R a+rX"),
+    ("/etc/tidemark", (), "/etc/tidemark:ro,z"),
     ("/etc/tidemark", ("--entrypoint=tidemark",), "Permission denied"),
     ("/var/lib/tidemark", (), "user 1000 with chown")))
 def test_a_folder_of_another_user_is_named(tmp_path, path, options, reason):

@@ -15,10 +15,17 @@ COPY plugins plugins
 COPY core core
 RUN scripts/make/build all
 COPY scripts/package scripts/package
+ARG TIDEMARK_COMMIT=unknown
 RUN make static && scripts/package/image/assemble /image
 
+# `make release` has these files already, and replaces the stage above with them.
 FROM scratch
 COPY --from=build /image /
+ARG VERSION=unknown
+ARG TIDEMARK_COMMIT=unknown
+LABEL org.opencontainers.image.title=Tidemark \
+    org.opencontainers.image.version=${VERSION} \
+    org.opencontainers.image.revision=${TIDEMARK_COMMIT}
 ENV PATH=/usr/bin HOME=/tmp LANG=C.UTF-8 TIDEMARK_IMAGE=1
 USER 1000:1000
 WORKDIR /etc/tidemark

@@ -65,6 +65,14 @@ def test_the_version_names_the_feature_level(staged, start_broker):
                     "0.1.0-20990101.0"], check=True)
 
 
+def test_the_version_has_the_commit_and_is_the_tag_of_the_manifest(staged):
+    version = re.fullmatch(
+        r"tidemark (\S+) \(commit ([0-9a-f]{12}(-modified)?|unknown)\)\n",
+        staged.run("--version").stdout)[1]
+    assert f"image: localhost/tidemark:{version} " in (
+        ROOT / "scripts/package/kubernetes/tidemark.yaml").read_text()
+
+
 def test_an_installed_broker_needs_nothing_but_its_tree(staged, start_broker):
     """Its config declares the topic of the tutorial."""
     broker = start_broker(TIDEMARK=str(staged.program))
