@@ -16,7 +16,7 @@ include scripts/make/tests.mk
 include scripts/make/release.mk
 
 # Building and installing.
-.PHONY: all run install uninstall deb static wheel image
+.PHONY: all run install uninstall deb static wheel image release
 all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc; WERROR=1 fails at a warning
 run: ## install what is missing, build, serve on 127.0.0.1:9092
 	+@scripts/deps && scripts/make/build all && exec $(BIN) serve
@@ -30,8 +30,10 @@ static: ## build/static/tidemark, which needs only libc
 	+@scripts/deps && scripts/make/build stripped STATIC=1 SAN= OUT=build/static OBJ=build/obj
 wheel: static ## the Python package with that program and a pytest fixture, build/tidemark-*.whl
 	@scripts/deps wheel && rm -f build/tidemark-*.whl && python3 scripts/package/python/backend.py build
-image: ## the container image localhost/tidemark, with Docker or Podman; BASE=IMAGE ENGINE=COMMAND
+image: ## the container image localhost/tidemark:VERSION, with Docker or Podman; BASE=IMAGE ENGINE=COMMAND
 	@scripts/package/image/build
+release: ## program, package, wheel and image for x86-64 and ARM64, tested, in build/release
+	+@scripts/package/release
 
 # The gate.  tests/README.md says what each target runs.
 .PHONY: test test-more test-all

@@ -152,6 +152,17 @@ def test_an_archive_keeps_its_commit_inside_another_repository(tree):
     assert tree.run("old/scripts/make/commit") == f"{commit}\n"
 
 
+@pytest.mark.parametrize("has_git, reason", (
+    (True, "new.lua\nrelease: these changes are in no commit"),
+    (False, "the commit of these sources is unknown")))
+def test_a_release_needs_a_commit(has_git, reason, tree):
+    tree.mock("scripts/deps", "exit 9")
+    if has_git:
+        commit_all(tree)
+    write(tree.root / "new.lua", "")
+    assert reason in tree.run("scripts/package/release", code=1)
+
+
 def test_a_clone_on_windows_has_the_same_bytes(tree):
     """Its scripts build the image. Some inputs of the fuzzers have CRLF."""
     shutil.copytree(ROOT / "tests/fuzz", tree.root / "tests/fuzz")
