@@ -7,7 +7,8 @@ import pytest
 
 from engine import (IMAGE, ORDERS, PARTITIONER, ROOT, Load, call, commands,
                     consume, inspect, login, logs, podman, produce, sql,
-                    tidemark, wait_healthy)
+                    succeeds, tidemark, wait_healthy)
+from waiting import until
 
 TRIAL, = commands((ROOT / "README.md").read_text(), "docker")
 GUIDE = (ROOT / "core/docs/containers.md").read_text()
@@ -165,7 +166,8 @@ def test_three_brokers_from_the_variables_of_kafka():
                *(f"--env=KAFKA_{k}={v}" for k, v in variables.items()), IMAGE)
     wait_healthy("kafka-1", "kafka-2", "kafka-3")
     with Load({"bootstrap.servers": "127.0.0.1:19092"}) as load:
-        tidemark("kafka-1", "doctor")
+        # A broker may still wait for the name of one that started after it.
+        until(lambda: succeeds("exec", "kafka-1", "tidemark", "doctor"), 90)
         assert "is not a volume" in logs("kafka-1")
         podman("kill", "kafka-2")
         load.wait_for_writes()
