@@ -329,6 +329,8 @@ def test_no_replay_hides_the_uncommitted_end_of_an_older_folder(cluster):
     stop_with_uncommitted_record(cluster)
     save(one, "t-0")
     assert cluster.start(two).leader("t") is two
+    # As the preferred replica, broker 1 would lead again after 5 s.
+    assert reassign(two, "t", [2, 1]) == 0
     cluster.start().wait_in_sync("t")
     cluster.produce("t", [b"two"])
     restart(cluster, lambda: None, one)
