@@ -113,6 +113,19 @@ def stores(node, *times):
     return False
 
 
+def sampled_by_all(cluster, offset):
+    """Each broker takes its own samples, so they are equal only if all brokers
+    have the commits before, and all take the sample before the next change."""
+    committed = "select offset from offsets where group_id = 'g'"
+    until(
+        "all have the commits",
+        lambda: all(n.sql(committed) == [(offset,)] * 3 for n in cluster),
+    )
+    at = sampled(cluster[1].data)
+    until("all have the sample", lambda: all(stores(n, at) for n in cluster))
+    return at
+
+
 def rows_at(node, times):
     return query(
         node.data,
@@ -134,7 +147,7 @@ def test_the_history_outlives_all_disks(new_cluster, level):
     for offset in (1, 2, 3):
         cluster.produce("t", [b"x"] * 10)
         commit(cluster, offset)
-        times.append(sampled(cluster[1].data))
+        times.append(sampled_by_all(cluster, offset))
     wanted = rows_at(cluster[1], times)
     assert len(wanted[0]) == 18
     for node in cluster:
