@@ -242,9 +242,9 @@ const struct setting settings_scalars[] = {
     SETTING("limits.producer_memory", MEMORY, limits.producer_memory_bytes,
             "25%", MIB, INT64_MAX, NULL, "2GiB",
             "Memory for the idempotent producers of topics with plugins, which "
-            "are remembered for at least 15 minutes. From three quarters on, "
-            "new producers of these topics wait. Partitions with few producers "
-            "wait only when it is exceeded by half."),
+            "are remembered for at least 15 minutes. When 75 % are in use, "
+            "new producers of these topics wait. In a partition with few "
+            "producers, they wait only at 150 %."),
     SETTING("limits.groups", INT, limits.groups, "50000", 1, MILLION, NULL,
             "1000", "Largest number of consumer groups and share groups."),
     SETTING("limits.transactional_ids", INT, limits.transactional_ids,
@@ -536,12 +536,13 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
         "true",
         "true: when `tidemark apply` changes where records go, readers still "
         "get each key's records in order. Needs a declared live partitioner. "
-        "Beside one, the default is false."),
+        "If the topic declares one, the default is false."),
     [TOPIC_ACTIVE_PARTITIONS] = ENTRY(
         "active_partitions", INT, struct topic_given, active_partitions, NULL,
         1, 100000, NULL, "6",
-        "Only the first so many partitions get new records. Needs a declared "
-        "live partitioner. Beside one, the default is all partitions."),
+        "New records go only to this many partitions, counted from 0. Needs a "
+        "declared live partitioner. If the topic declares one, the default is "
+        "all partitions."),
     [TOPIC_SERIALIZERS] =
         {.path = "serializers",
          .type = SETTING_PLUGINS,

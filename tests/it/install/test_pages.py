@@ -117,6 +117,10 @@ def test_the_guides_are_short():
             if count > (1600 if str(path) == TUTORIAL else 1200)} == {}
 
 
+def test_the_readme_is_short():
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 135
+
+
 def test_feature_levels_are_left_to_the_upgrade_page():
     """The reference may name them in a row, or in a link to that page."""
     for path in MANUAL:
