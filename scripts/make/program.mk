@@ -17,7 +17,8 @@ generated_for = $(if $(filter base io/loop,$(1)),build/gen/base/errors.h,$(GEN_H
 FAST_FILES := $(addsuffix /%,base wire io/loop io/net $(addprefix storage/,files producer wal log offline) \
         cluster/rpc cluster/replica $(addprefix plugin/,lua format tm host view route render) \
         server/queue server/api tools/client tools/sql tools/pipeline) \
-    $(addprefix gen/wire/,fetch mirror_append offset_commit share_acknowledge share_fetch wire_tables)
+    $(addprefix metadata/model/,offsets_core rows_core topic_config_core) coordinator/group/committed \
+    $(addprefix gen/wire/,commands fetch mirror_append offset_commit share_acknowledge share_fetch wire_tables)
 
 # The program's link optimizes the files on the way of a Produce together.  With
 # all files, each link would take a minute.
