@@ -10,6 +10,7 @@ import records
 import share
 from cluster import until
 from node import Node
+from placing import reassign
 from queueing import SLOW_ROUTER
 from share_calls import alter
 
@@ -116,8 +117,12 @@ def test_while_the_old_leader_still_routes_that_tail(new_cluster):
         leader.pause()
         behind.start()
         elect(cluster, behind)
+        # As the preferred replica, the old leader would lead again after 5 s,
+        # and a slow read would then rightly deliver the new records.
+        assert reassign(behind, "t", [behind.id, leader.id]) == 0
         cluster.produce("t", [b"new"] * 4)
         leader.resume()
+        session.connection.socket.settimeout(120)  # the router is slow
         member.try_acknowledge(share.jobs_of(session.finish_fetch()))
     cluster.wait_in_sync("t")
     behind.stop()

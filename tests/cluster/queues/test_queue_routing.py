@@ -55,6 +55,7 @@ def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
                 calls.delete(raw, "t")
             cluster.create("t", 1)
             cluster.produce("t", values)
+        session.connection.socket.settimeout(120)  # the router is slow
         session.finish_fetch()
     if fault == "leader":
         # A change of the leader would deliver the open records again.
