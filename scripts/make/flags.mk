@@ -46,7 +46,7 @@ TUNE += $(if $(filter address%,$(SAN)),$(if $(findstring gcc,$(CC)), \
 LTO := $(if $(SAN),,$(if $(findstring gcc,$(CC)),-flto=auto --param max-inline-insns-auto=60))
 
 # Linking.
-LDFLAGS := -fno-lto -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
+LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
     $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
 # gold links the hundreds of unit tests in a third of the time.
 QUICK_LINKER := $(if $(shell command -v ld.gold),-fuse-ld=gold)

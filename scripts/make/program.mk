@@ -50,15 +50,17 @@ $(OBJ)/$(1).o: $(2) scripts/make/unit
 	$$(call compile_unit,$(2),$(3))
 endef
 
-# A folder has a unit for each set of flags.  Sanitizers have only one set.
+# A folder has a unit for each set of flags.  Sanitizers have only one set.  The archives
+# get the HOT files without LTO, which would slow down the link of each unit test.
 define FOLDER
 $(eval SRC_$(1) := $(call or_copies,$(sort $(wildcard core/$(1)/*.c))) $(GEN_$(1)))
 $(eval hot := $(if $(SAN),,$(call named,$(HOT),$(SRC_$(1)))))
 $(eval fast := $(if $(SAN),,$(filter-out $(hot),$(call named,$(FAST_FILES),$(SRC_$(1))))))
-UNITS_$(1) := $(call unit,$(1)-hot,$(hot),$(if $(LTO),$(LTO) -ffat-lto-objects)) $(call unit,$(1)-fast,$(fast)) \
-    $(call unit,$(1),$(filter-out $(hot) $(fast),$(SRC_$(1))),$(if $(SAN),,-Og))
-$(OUT)/lib/$(1).a: $$(UNITS_$(1))
-$$(UNITS_$(1)): | $(call generated_for,$(1))
+$(eval shared := $(call unit,$(1)-fast,$(fast)) \
+    $(call unit,$(1),$(filter-out $(hot) $(fast),$(SRC_$(1))),$(if $(SAN),,-Og)))
+UNITS_$(1) := $(call unit,$(1)-lto,$(hot),$(LTO)) $(shared)
+$(OUT)/lib/$(1).a: $(call unit,$(1)-hot,$(hot)) $(shared)
+$$(UNITS_$(1)) $(OBJ)/$(1)-hot.o: | $(call generated_for,$(1))
 endef
 $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
@@ -69,12 +71,11 @@ OBJECTS := $(call object,$(wildcard core/*.c)) $(foreach f,$(FOLDERS),$(UNITS_$(
 $(OUT)/stubs.o: scripts/make/stubs $(OBJECTS) $(OUT)/linked
 	@$< '$(LAZY)' $(OBJECTS) > $(@:.o=.s) && $(CC) -c -o $@ $(@:.o=.s)
 $(BIN): private LIBS := $(filter-out $(patsubst lib%.so,-l%,$(notdir $(LAZY))),$(LIBS))
-$(BIN): private LDFLAGS := $(filter-out -fno-lto,$(LDFLAGS))
 $(BIN): $(OBJECTS) $(if $(LAZY),$(OUT)/stubs.o) $(OUT)/linked
 	$(call link,$(LTO) $(if $(LAZY),$(LAZY_FLAGS)))
 # The same without stubs.  It tells the Debian package which libraries it needs.
 $(BIN)-without-stubs: $(OBJECTS) $(OUT)/linked
-	$(call link)
+	$(call link,$(LTO))
 $(OUT)/lib/%.a:
 	@mkdir -p $(@D) && rm -f $@ && ar rcs $@ $^
 $(OBJ)/%.o: core/%.c
