@@ -60,7 +60,7 @@ archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,
 # The goals listed here compile nothing themselves, or call make again after
 # scripts/deps.  They must work on a machine that has no libraries yet.
 NEEDS_LIBRARIES := $(filter-out bench help deps clean run test test-more test-all test-downloads \
-    fmt tidy debian deb package-test static wheel image container-test arm64-test,$(or $(MAKECMDGOALS),all))
+    fmt tidy debian deb package-test static wheel image release container-test arm64-test,$(or $(MAKECMDGOALS),all))
 ifneq ($(NEEDS_LIBRARIES),)
 ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || echo no),no)
 $(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
