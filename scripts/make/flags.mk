@@ -87,12 +87,11 @@ $(OUT)/linked: $(filter %.a,$(LIBS))
 
 # Recipes.  The argument of `compile` and `link` has further flags.
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
-cc = $(CC) $(CFLAGS) $(TUNE) $(2) -MMD -MP -c -o $@ $(1) $(note_warnings)
-compile = $(call say,cc $<) $(call cc,$<,$(1))
+compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $< $(note_warnings)
 # Compiles the sources $(1) together, with the further flags $(2).  The warning finds
 # a static function that would get a later file's calls of an exported one.
-compile_unit = $(call say,cc $@) scripts/make/unit $(1) > $(@:.o=.c) && \
-    $(call cc,$(@:.o=.c),-iquote . -fmacro-prefix-map=./= -Wredundant-decls $(2))
+compile_unit = $(call say,cc $@) scripts/make/unit $@ '$(1)' \
+    $(CC) $(CFLAGS) $(TUNE) -Wredundant-decls $(2) $(note_warnings)
 # An object that was built despite warnings has them in OBJECT.warnings.  With
 # -Werror only these objects are compiled again, so no warning is overlooked.
 note_warnings = $(if $(IS_STRICT),&& rm -f $@.warnings,2> $@.warnings; status=$$?; \
