@@ -226,6 +226,33 @@ def test_an_error_in_a_unit_names_its_file_and_line(project):
     assert "core/io/loop/b.c:2:14: error" in project.run("make", code=2)
 
 
+def test_a_missing_brace_is_blamed_on_its_own_file_alone(project):
+    write(project.root / "core/io/loop/a.c", "static void a(void)\n{\n")
+    write(project.root / "core/io/loop/b.c", "static void b(void) {}\n")
+    said = project.run("make", code=2)
+    assert set(re.findall(r"(\w+\.c):[\d:]+ error", said)) == {"a.c"}
+
+
+def test_a_name_that_two_files_define_is_shown_with_both(project):
+    for name in "ab":
+        write(project.root / f"core/io/loop/{name}.c", "enum { TWICE };\n")
+    said = project.run("make", code=2)
+    assert "b.c:1:8: error" in said and "a.c:1:8: note" in said
+
+
+def test_a_removed_plugin_leaves_the_program(project):
+    write(project.root / "core/FLOORS", "folder plugin | | host\n")
+    for name in "stays", "goes":
+        write(project.root / f"plugins/{name}.lua", "return {}\n")
+    shipped = "build/gen/plugin/host/shipped.c"
+    project.run("make", shipped)
+    assert "goes.lua" in (project.root / shipped).read_text()
+    (project.root / "plugins/goes.lua").unlink()
+    project.run("make", shipped)
+    assert "goes.lua" not in (project.root / shipped).read_text()
+    project.run("make", "-q", shipped)
+
+
 def test_a_macro_ends_with_its_file(project):
     write(project.root / "core/io/loop/a.c",
           "#define SIZE 1\n#define TWICE(n) n + n\nint a = TWICE(SIZE);\n")
@@ -265,8 +292,8 @@ int check(int n, int err)
     if (err) {
         return err;
     }
-    if (n == 0) {
-        return 7;
+    if (n == 0) { /* a comment */
+        return 7; /* another */
     }
     if (n == 1) {
         number_refuse("a comment /* or an ERR_CODE ) in a text");
