@@ -20,6 +20,10 @@ local function names_in(code)
     local names, seen = {}, {}
     code = code:gsub("_Atomic%b()", "_Atomic"):gsub("_Alignas%b()", "")
         :gsub("__attribute__%b()", "")
+    -- Each further name of `static int a, b;` becomes a declaration of its own.
+    code = code:gsub("\nstatic [^(){};]*;", function(names_and_values)
+        return (names_and_values:gsub(",", ";\nstatic "))
+    end)
     for _, pattern in ipairs(DECLARATIONS) do
         for name in code:gmatch(pattern) do
             if not seen[name] then names[#names + 1] = name end

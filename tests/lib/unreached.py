@@ -30,8 +30,8 @@ REFUSING_CALL = re.compile(
     r"(?<![\w.>])(why_set|luaL_error|complaint_add\w*|problems_add|"
     r"\w+_(?:refuse|fail|warn|warning)(?:_\w+)?)\(")
 EARLY_EXIT = re.compile(
-    r"^( {4,})(?:} else )?if (\([^{;]*\)) {\n(?:\1 .*\n|\n)*?"
-    r"\1    (return\b[^;]*|continue);\n(?=\1})", re.M)
+    r"^( {4,})(?:} else )?if (\([^{;]*\)) { *\n(?:\1 .*\n|\n)*?"
+    r"\1    (return\b[^;]*|continue); *\n(?=\1})", re.M)
 PASSES_AN_ERROR_ON = re.compile(r"\((\w+(\.|->))*err( != ERR_NONE)?\)")
 
 PROLOGUE = """#include <fcntl.h>

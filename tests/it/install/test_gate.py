@@ -195,7 +195,7 @@ GOOD_IT = TABLE.format(5) + PASSED
 TARGETS = "quick", "more", "all"
 
 
-def run_gate(folder, target, it=GOOD_IT, more=""):
+def run_gate(folder, target, it=GOOD_IT, more="", **env):
     """The gate over parts of one test each. `it` is the recipe of that part,
     and `more` has other rules."""
     (folder / "tests/lib").mkdir(parents=True, exist_ok=True)
@@ -211,7 +211,7 @@ def run_gate(folder, target, it=GOOD_IT, more=""):
     (folder / "chrt").write_text('#!/bin/sh\nshift 2; exec "$@"')
     (folder / "chrt").chmod(0o755)
     return run(folder, "make", "-sj2", "gate",
-               PATH=f"{folder}:{os.environ['PATH']}")
+               PATH=f"{folder}:{os.environ['PATH']}", **env)
 
 
 @pytest.mark.parametrize("target,total", [
@@ -248,12 +248,12 @@ def test_each_target_runs_its_parts_once(tmp_path, target, made):
 
 
 def test_test_all_resumes_with_the_parts_that_have_not_passed(tmp_path):
-    def parts_run(*changed, does_web_pass=False):
+    def parts_run(*changed, does_web_pass=False, **env):
         for name in changed:
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).touch()
         (tmp_path / "made").write_text("")
-        done = run_gate(tmp_path, "all", more=(
+        done = run_gate(tmp_path, "all", **env, more=(
             f"web:\n\t@echo web >> made; {PASSED}; test -e mended\n"))
         assert done.stdout.endswith(
             f"\n15 passed, {int(not does_web_pass)} failed\n"), done.stdout
@@ -261,6 +261,7 @@ def test_test_all_resumes_with_the_parts_that_have_not_passed(tmp_path):
         return set(re.findall("^(crash|cluster|lint|web)", made, re.M))
 
     every = {"crash", "cluster", "lint", "web"}
+    assert parts_run(SEEDS="1") == every
     assert parts_run() == every
     assert parts_run() == {"web"}
     assert parts_run("tests/crash/test_a.py") == {"crash", "lint", "web"}
