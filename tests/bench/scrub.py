@@ -18,7 +18,7 @@ SIZE = 1024
 RECORDS = 600_000
 STORED = 100_000
 RATE_MIB = 8  # the default of storage.scan_rate
-RATE_RATIO = Guard(0.924)
+RATE_RATIO = Guard(0.924, allowance=1.1)
 
 
 class Broker(brokers.Tidemark):

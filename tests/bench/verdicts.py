@@ -15,6 +15,12 @@ Verdict = tuple[str, str, float]  # one of WORDS, the bound as text, the figure
 
 class Guard(float):
     """A recorded figure, in the place of a goal whose miss no user feels."""
+    allowance: float
+
+    def __new__(cls, figure: float, allowance: float = ALLOWANCE) -> "Guard":
+        guard = super().__new__(cls, figure)
+        guard.allowance = allowance
+        return guard
 
 
 def judge(value: float, bound: float, holds: bool, text: str) -> list[Verdict]:
@@ -29,13 +35,13 @@ def number(value: float) -> str:
 
 def at_most(value: float, bound: float, what: str) -> list[Verdict]:
     """For Row.verdicts."""
-    most = bound * ALLOWANCE if isinstance(bound, Guard) else bound
+    most = bound * bound.allowance if isinstance(bound, Guard) else bound
     return judge(value, bound, value <= most, f"{what} <= {number(most)}")
 
 
 def at_least(value: float, bound: float, what: str) -> list[Verdict]:
     """For Row.verdicts."""
-    least = bound / ALLOWANCE if isinstance(bound, Guard) else bound
+    least = bound / bound.allowance if isinstance(bound, Guard) else bound
     return judge(value, bound, value >= least, f"{what} >= {number(least)}")
 
 
