@@ -3,6 +3,7 @@
 #include "server/repartition/repartition_private.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "base/units.h"
 
 enum {
@@ -117,6 +118,7 @@ static struct str ordered_explain_expiry(const struct order_barrier *barrier,
 static void ordered_fail(struct ordered *own,
                          const struct order_barrier *barrier)
 {
+    must(barrier != NULL || own->memory.has_failed);
     if (own->memory.has_failed) {
         ordered_end(own, own->err, own->error);
     } else {
@@ -134,6 +136,7 @@ static void ordered_wait(struct ordered *own, const struct topic *topic)
     int64_t now_ms = env_now_ms(all->env);
     bool goes_on = !all->is_stopped && now_ms < own->deadline_ms;
 
+    must(topic != NULL);
     if (goes_on && (now_ms - own->told_ms >= ORDERED_TELL_MS ||
                     own->told != barrier_fingerprint(topic->barrier))) {
         own->told = barrier_fingerprint(topic->barrier);

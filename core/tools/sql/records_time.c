@@ -182,6 +182,7 @@ static enum err times_read(struct records_times *times,
     struct scan_batch found;
     enum err err = ERR_NONE;
 
+    must(offset >= 0);
     *out = (struct times_batch){.first = offset, .last = -1};
     batch_reader_init(&reader, &folder->segments, offset, high_watermark,
                       INT64_MIN);
