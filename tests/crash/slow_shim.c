@@ -1,6 +1,6 @@
 /*
- * A library to preload that makes a quick disk behave like a rented volume.
- * slow.py drives it.
+ * A library to preload that makes a quick disk behave like a rented volume, or
+ * like a worn disk with bad sectors. slow.py drives it.
  *
  *   SLOW_PROGRAM  the name of the process that it is for (tidemark)
  *   SLOW_CONTROL  a file with a struct control; it may change at any time
@@ -16,6 +16,11 @@
  * misses the page cache waits for its bytes at read_rate, which all threads
  * share. While reads are slow, nothing is read ahead and RWF_NOWAIT is refused,
  * because both would load bytes without the delay.
+ *
+ * Bad bytes belong to an inode, are never cached, and heal when they are
+ * written. As in Linux, a read stops short before them, and a read that begins
+ * in them fails with EIO; with RWF_NOWAIT, it fails with EAGAIN. With O_DIRECT,
+ * the whole read fails.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -23,6 +28,7 @@
 #include <limits.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -34,18 +40,34 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { MILLION = 1000000, BLOCK_BYTES = 512 };
+enum { FLAWS_MAX = 4096, FLAW_PIECES = 8, PAGE_BYTES = 4096 };
+
+struct range {
+    int64_t from;
+    int64_t to;
+};
+
+/* A bad range of a file. Writes into its middle split it into pieces. */
+struct flaw {
+    uint64_t inode;
+    struct range pieces[FLAW_PIECES];
+};
 
 struct control {
     _Atomic int64_t sync_us;
     _Atomic int64_t read_rate; /* bytes a second; 0: no delay */
     _Atomic int64_t syncs;     /* the shim counts from here on */
     _Atomic int64_t cold_bytes;
+    _Atomic int64_t failed_reads;
+    _Atomic int64_t flaw_count; /* slow.py raises it after it adds a flaw */
+    struct flaw flaws[FLAWS_MAX];
 };
 
 /* A read that has begun. */
@@ -61,6 +83,14 @@ static struct control *control = &unused;
 static int log_fd = -1;
 static bool forgets;
 static _Atomic int64_t busy_until_us; /* when all reads so far have ended */
+static pthread_mutex_t flaws_lock = PTHREAD_MUTEX_INITIALIZER;
+
+/* The file that this thread has mapped last, for mincore(). */
+static _Thread_local struct {
+    void *start;
+    int fd;
+    off_t position;
+} mapped;
 
 /* Declares `next`, the function that the shim replaces. */
 #define FIND_NEXT(name)                                                        \
@@ -212,6 +242,102 @@ int syncfs(int fd)
     return sync_slowly(next, "syncfs", fd);
 }
 
+/* ---- bad sectors ---- */
+
+/* How many of these bytes come before the first bad one. */
+static size_t good_bytes(int fd, off_t position, size_t bytes)
+{
+    struct stat info;
+
+    if (control->flaw_count == 0 || fstat(fd, &info) != 0) {
+        return bytes;
+    }
+    pthread_mutex_lock(&flaws_lock);
+    for (int64_t i = 0; i < control->flaw_count; i++) {
+        const struct flaw *flaw = &control->flaws[i];
+
+        for (int k = 0; flaw->inode == info.st_ino && k < FLAW_PIECES; k++) {
+            struct range bad = flaw->pieces[k];
+            int64_t first = bad.from > position ? bad.from : position;
+
+            if (first < bad.to && first < info.st_size &&
+                (size_t)(first - position) < bytes) {
+                bytes = (size_t)(first - position);
+            }
+        }
+    }
+    pthread_mutex_unlock(&flaws_lock);
+    return bytes;
+}
+
+/* Shortens a read to its good bytes. False: it fails, and errno is set. */
+static bool may_read(int fd, off_t position, size_t *bytes)
+{
+    size_t good = good_bytes(fd, position, *bytes);
+
+    if (good < *bytes && (good == 0 || (fcntl(fd, F_GETFL) & O_DIRECT) != 0)) {
+        control->failed_reads++;
+        errno = EIO;
+        return false;
+    }
+    *bytes = good;
+    return true;
+}
+
+/* If all pieces are in use, the new one heals too. */
+static void flaw_add(struct flaw *flaw, struct range piece)
+{
+    for (int k = 0; k < FLAW_PIECES; k++) {
+        if (flaw->pieces[k].from >= flaw->pieces[k].to) {
+            flaw->pieces[k] = piece;
+            return;
+        }
+    }
+}
+
+static void flaw_heal(struct flaw *flaw, struct range written)
+{
+    for (int k = 0; k < FLAW_PIECES; k++) {
+        struct range bad = flaw->pieces[k];
+
+        if (bad.from < written.to && written.from < bad.to) {
+            flaw->pieces[k].to = written.from;
+            flaw_add(flaw, (struct range){written.to, bad.to});
+        }
+    }
+}
+
+/* Takes and returns the result of a write. */
+static ssize_t heal(int fd, off_t position, ssize_t written)
+{
+    struct stat info;
+
+    if (written <= 0 || control->flaw_count == 0 || fstat(fd, &info) != 0) {
+        return written;
+    }
+    pthread_mutex_lock(&flaws_lock);
+    for (int64_t i = 0; i < control->flaw_count; i++) {
+        if (control->flaws[i].inode == info.st_ino) {
+            flaw_heal(&control->flaws[i],
+                      (struct range){position, position + written});
+        }
+    }
+    pthread_mutex_unlock(&flaws_lock);
+    return written;
+}
+
+ssize_t pwrite(int fd, const void *data, size_t bytes, off_t position)
+{
+    FIND_NEXT(pwrite);
+    return heal(fd, position, next(fd, data, bytes, position));
+}
+
+ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t position)
+{
+    FIND_NEXT(pwritev);
+    return heal(fd, position, next(fd, parts, count, position));
+}
+
 /* ---- reads ---- */
 
 /* The bytes that this thread has read from devices. */
@@ -261,6 +387,9 @@ static ssize_t read_end(const struct reading *reading, ssize_t result)
 ssize_t pread(int fd, void *into, size_t bytes, off_t position)
 {
     FIND_NEXT(pread);
+    if (!may_read(fd, position, &bytes)) {
+        return -1;
+    }
     struct reading reading = read_begin(fd);
     return read_end(&reading, next(fd, into, bytes, position));
 }
@@ -278,8 +407,32 @@ ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t position,
         errno = EOPNOTSUPP;
         return -1;
     }
+    struct iovec first = count > 0 ? parts[0] : (struct iovec){0};
+
+    if (control->flaw_count > 0 && count > 0) { /* a read may be short */
+        if ((flags & RWF_NOWAIT) != 0 && first.iov_len > 0 &&
+            good_bytes(fd, position, 1) == 0) {
+            errno = EAGAIN;
+            return -1;
+        }
+        if (!may_read(fd, position, &first.iov_len)) {
+            return -1;
+        }
+        parts = &first;
+        count = 1;
+    }
     struct reading reading = read_begin(fd);
     return read_end(&reading, next(fd, parts, count, position, flags));
+}
+
+void *mmap(void *start, size_t bytes, int access, int flags, int fd,
+           off_t position)
+{
+    FIND_NEXT(mmap);
+    mapped.start = next(start, bytes, access, flags, fd, position);
+    mapped.fd = fd;
+    mapped.position = position;
+    return mapped.start;
 }
 
 int mincore(void *start, size_t bytes, unsigned char *pages)
@@ -290,12 +443,22 @@ int mincore(void *start, size_t bytes, unsigned char *pages)
     if (forgets) {
         pages[0] = 0;
     }
+    for (size_t at = 0; result == 0 && start == mapped.start && at < bytes;
+         at += PAGE_BYTES) {
+        if (good_bytes(mapped.fd, mapped.position + (off_t)at, PAGE_BYTES) <
+            PAGE_BYTES) {
+            pages[at / PAGE_BYTES] = 0;
+        }
+    }
     return result;
 }
 
 ssize_t sendfile(int to, int from, off_t *position, size_t bytes)
 {
     FIND_NEXT(sendfile);
+    if (position != NULL && !may_read(from, *position, &bytes)) {
+        return -1;
+    }
     struct reading reading = read_begin(from);
     return read_end(&reading, next(to, from, position, bytes));
 }
