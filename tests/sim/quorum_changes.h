@@ -133,9 +133,10 @@ static void move_member(void *arg)
     n->adds += member.id == 0;
     move->adds = n->adds;
     move->change = (struct quorum_change){
-        .kind = member.id == 0 ? QUORUM_ADD
-                : member.votes ? QUORUM_REMOVE
-                               : QUORUM_PROMOTE,
+        .kind = member.id == 0  ? QUORUM_ADD
+                : member.votes  ? QUORUM_REMOVE
+                : below(2) == 0 ? QUORUM_PROMOTE_PAIR
+                                : QUORUM_PROMOTE,
         .id = member.id != 0 ? member.id : n->id,
         .address = world->voters[at].address,
         .proposal.done = move_done,

@@ -40,9 +40,17 @@ static bool auto_balance_move(struct auto_balance *balance,
                               const struct state *state)
 {
     struct controller_change *change = &balance->task.change;
+    int32_t joining =
+        membership_growth(controller_membership(balance->task.controller))
+            .joining;
     int32_t count;
 
-    if (!auto_balance_plan_moves(state, &change->arena, &change->command)) {
+    /* No event tells this task that such a node was removed. */
+    if (joining > 0) {
+        auto_balance_schedule(balance, RETRY_MS);
+    }
+    if (!auto_balance_plan_moves(state, joining, &change->arena,
+                                 &change->command)) {
         return false;
     }
     change->command.reassign.at_ms = env_wall_ms(balance->task.env);

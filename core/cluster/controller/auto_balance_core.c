@@ -15,6 +15,7 @@ struct mover {
     const struct topics *topics;
     const struct brokers *brokers;
     int32_t staying;
+    int32_t joining;
     int64_t *loads; /* replicas of each broker once all moves are complete */
     int32_t copying;
 };
@@ -48,13 +49,14 @@ static bool auto_balance_is_copying(const struct brokers *brokers,
 }
 
 static struct mover auto_balance_survey(const struct state *state,
-                                        struct arena *arena)
+                                        int32_t joining, struct arena *arena)
 {
     const struct brokers *brokers = state->brokers;
     struct mover mover = {
         .topics = &state->topics,
         .brokers = brokers,
         .staying = brokers_count_staying(brokers),
+        .joining = joining,
         .loads = arena_array(arena, (size_t)brokers->count, sizeof(int64_t))};
     const struct topic_partition *p;
 
@@ -123,6 +125,24 @@ static int32_t auto_balance_inherit(const struct topics *topics,
         &topics_resolve(topics, source)->partitions[0]);
 }
 
+/* Whether a single replica stays alone until a third broker is there. Of two
+ * replicas both must be in sync, so the loss of the new one would stop writes.
+ */
+static bool auto_balance_awaits_third(const struct mover *mover,
+                                      const struct topic *topic, int32_t wanted)
+{
+    int32_t live = 0;
+
+    if (topic->replication_factor == TOPIC_FACTOR_UNSET) {
+        wanted = placement_default_replicas(mover->staying + mover->joining);
+    }
+    for (int32_t i = 0; i < mover->brokers->count; i++) {
+        live += mover->brokers->items[i].state == BROKER_LIVE &&
+                !mover->brokers->items[i].is_leaving;
+    }
+    return wanted >= 3 && live < 3 && mover->staying + mover->joining >= 3;
+}
+
 /* Writes the replicas that the partition should move to, and returns their
  * number; 0: it stays as it is. A leaving broker keeps its replica while the
  * broker that must replace it is down. */
@@ -144,6 +164,10 @@ static int32_t auto_balance_choose(struct mover *mover,
             target[count++] = p->replicas[i];
         }
     }
+    if (present == 1 && count == 1 &&
+        auto_balance_awaits_third(mover, topic, wanted)) {
+        return 0;
+    }
     while (count < wanted) {
         if (!auto_balance_add_replica(mover, target, &count)) {
             break;
@@ -164,10 +188,10 @@ static int32_t *auto_balance_copy(const int32_t *ids, int32_t count,
     return memcpy(arena_raw(arena, bytes), ids, bytes);
 }
 
-bool auto_balance_plan_moves(const struct state *state, struct arena *arena,
-                             struct command *out)
+bool auto_balance_plan_moves(const struct state *state, int32_t joining,
+                             struct arena *arena, struct command *out)
 {
-    struct mover mover = auto_balance_survey(state, arena);
+    struct mover mover = auto_balance_survey(state, joining, arena);
     int32_t *target =
         arena_array(arena, (size_t)state->brokers->count, sizeof(*target));
     struct command_reassign c = {

@@ -15,10 +15,11 @@ enum {
 /* Plans moves that replace replicas on leaving brokers, and that give topics
  * their replication factor: three if they set none, but at most the number of
  * staying brokers. New replicas go to the racks that lack the partition, and
- * there to the emptiest live brokers. False if there is nothing to start now.
- */
-bool auto_balance_plan_moves(const struct state *state, struct arena *arena,
-                             struct command *out);
+ * there to the emptiest live brokers. One replica becomes three in one move.
+ * joining: the nodes that are about to register. False if there is nothing to
+ * start now. */
+bool auto_balance_plan_moves(const struct state *state, int32_t joining,
+                             struct arena *arena, struct command *out);
 
 /* Plans elections for preferred replicas that are in sync and do not lead.
  * False if there are none. */

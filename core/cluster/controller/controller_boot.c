@@ -263,7 +263,7 @@ static bool controller_boot_has_other_host(const struct controller *controller)
     return differs;
 }
 
-/* Whether all members have registered and reported, so that the first topics
+/* Whether all voters have registered and reported, so that the first topics
  * are spread over all of them and get the majority's defaults, and this broker
  * has heard from the controller. A feature level that is about to rise is
  * awaited too, so a new cluster serves at its own. */
@@ -280,6 +280,9 @@ static bool controller_boot_has_gathered(const struct controller *controller)
     for (int32_t i = 0; i < quorum.members_count; i++) {
         int32_t id = quorum.members[i].node_id;
 
+        if (!quorum.members[i].is_voter) {
+            continue;
+        }
         if (brokers_find(state->brokers, id) == NULL ||
             (controller->is_clustered &&
              state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS &&

@@ -117,6 +117,14 @@ static enum forming_action forming_follow(const struct forming_view *view,
                 "the cluster has %d brokers, which is the limit",
                 QUORUM_MEMBERS_MAX);
         return FORMING_REFUSED;
+    case FORMING_UNPAIRED:
+        why_set(why, ERR_BUSY,
+                "waiting for a second new broker, so that the loss of one "
+                "cannot stop the cluster: start the other brokers of "
+                "cluster.peers. For a cluster of two, list only two at node "
+                "%d, and reload it",
+                peer->node_id);
+        return FORMING_JOIN;
     default:
         why_set(why, ERR_BUSY,
                 "catching up with the controller, node %d; it must be able to "
@@ -266,9 +274,37 @@ static struct forming_admission forming_try(enum quorum_change_kind kind,
     return (struct forming_admission){.id = id, .kind = kind};
 }
 
+bool forming_needs_pair(const struct forming_cluster *cluster)
+{
+    uint32_t voters = 0;
+
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        voters += cluster->members[i].votes;
+    }
+    return voters == 1 && cluster->peers_count >= 3;
+}
+
+/* After `cluster recover`, a broker with partitions may have the only copy of
+ * some records, so it does not wait for a second broker. */
+static struct forming_admission
+forming_promote(const struct forming_cluster *cluster,
+                const struct quorum_member *member,
+                const struct member_hello *hello)
+{
+    if (member->votes || hello->has_partitions ||
+        !forming_needs_pair(cluster)) {
+        return forming_try(QUORUM_PROMOTE, member->votes ? 0 : member->id);
+    }
+    return (struct forming_admission){
+        .verdict = member->stored > 0 ? FORMING_UNPAIRED : FORMING_ASK_AGAIN,
+        .id = member->id,
+        .kind = QUORUM_PROMOTE_PAIR};
+}
+
 /* member: has the asker's node.id. */
 static struct forming_admission
-forming_admit_known(const struct quorum_member *member,
+forming_admit_known(const struct forming_cluster *cluster,
+                    const struct quorum_member *member,
                     const struct member_hello *hello)
 {
     bool is_same_disk = member->id == (uint64_t)hello->id;
@@ -277,7 +313,7 @@ forming_admit_known(const struct quorum_member *member,
         if (hello->is_outdated) {
             return forming_try(QUORUM_REMOVE, member->id);
         }
-        return forming_try(QUORUM_PROMOTE, member->votes ? 0 : member->id);
+        return forming_promote(cluster, member, hello);
     }
     /* The member's answers may come from another process than the asker. */
     if (!(is_same_disk && hello->is_following) &&
@@ -292,15 +328,15 @@ forming_admit_known(const struct quorum_member *member,
     return forming_try(is_same_disk ? QUORUM_ADD : QUORUM_REMOVE, member->id);
 }
 
-struct forming_admission forming_admit(const struct quorum_member *members,
-                                       uint32_t count, int32_t term,
+struct forming_admission forming_admit(const struct forming_cluster *cluster,
                                        const struct member_hello *hello)
 {
+    const struct quorum_member *members = cluster->members;
     const struct quorum_member *known = NULL;
     uint64_t id = (uint64_t)hello->id;
     bool is_address_taken = false;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < cluster->count; i++) {
         if (quorum_node_id(members[i].id) == quorum_node_id(id)) {
             known = &members[i];
         } else if (str_eq(str_of(members[i].address), hello->address)) {
@@ -310,18 +346,18 @@ struct forming_admission forming_admit(const struct quorum_member *members,
     /* Only members get entries. But a deposed leader does not know the members
      * that were added in a later term. */
     if (hello->has_data && (known == NULL || known->id != id)) {
-        return forming_say(hello->term <= term ? FORMING_REMOVED
-                                               : FORMING_ASK_AGAIN);
+        return forming_say(hello->term <= cluster->term ? FORMING_REMOVED
+                                                        : FORMING_ASK_AGAIN);
     }
     if (is_address_taken) {
         return forming_say(hello->is_following ? FORMING_ASK_AGAIN
                                                : FORMING_ADDRESS_IN_USE);
     }
     if (known != NULL) {
-        return forming_admit_known(known, hello);
+        return forming_admit_known(cluster, known, hello);
     }
-    return count < QUORUM_MEMBERS_MAX ? forming_try(QUORUM_ADD, id)
-                                      : forming_say(FORMING_NO_ROOM);
+    return cluster->count < QUORUM_MEMBERS_MAX ? forming_try(QUORUM_ADD, id)
+                                               : forming_say(FORMING_NO_ROOM);
 }
 
 enum forming_verdict forming_readmit(const struct quorum_member *member)

@@ -23,6 +23,7 @@ enum forming_verdict {
     FORMING_NO_ROOM,        /* QUORUM_MEMBERS_MAX */
     FORMING_REMOVED,
     FORMING_REPLACED, /* no member, but the cluster still wants its broker */
+    FORMING_UNPAIRED, /* it gets its vote together with a second standby */
 };
 
 /* Another node, and its answer to the last call. */
@@ -82,9 +83,20 @@ struct forming_admission {
     enum quorum_change_kind kind;
 };
 
-/* members: the agreed ones, as the leader of term sees them. */
-struct forming_admission forming_admit(const struct quorum_member *members,
-                                       uint32_t count, int32_t term,
+/* The cluster, as its leader sees it. */
+struct forming_cluster {
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count;
+    uint32_t peers_count; /* in the leader's cluster.peers */
+    int32_t term;
+};
+
+/* Whether one voter is to become three or more. It skips two voters, because
+ * the loss of the new one would stop the cluster. */
+bool forming_needs_pair(const struct forming_cluster *cluster);
+
+/* The members must be agreed. */
+struct forming_admission forming_admit(const struct forming_cluster *cluster,
                                        const struct member_hello *hello);
 
 /* Turns FORMING_REMOVED into the verdict for a broker that has not left, whose

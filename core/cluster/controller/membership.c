@@ -117,6 +117,7 @@ static void membership_changed(void *network)
 {
     struct membership *m = network;
 
+    membership_admit_prune(m);
     if (m->is_over || m->address == NULL) {
         return;
     }
@@ -163,6 +164,8 @@ void membership_set_peers(struct membership *m,
         membership_copy_peers(m, peers, count);
         membership_ask_start(m);
     }
+    m->has_new_peers = true;
+    membership_admit_prune(m);
 }
 
 /* For an empty folder with peers. The node may have lost an earlier disk, whose
@@ -181,12 +184,18 @@ static void membership_abandoned(void *arg)
     (void)arg;
 }
 
+/* Standbys do not count: they remain of a growth that was given up. */
 static enum err membership_check_alone(struct membership *m, struct why *why)
 {
     struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(m->quorum, members);
+    bool is_alone = count > 0;
 
-    if (quorum_members(m->quorum, members) == 1 &&
-        members[0].id == quorum_self(m->quorum)) {
+    for (uint32_t i = 0; i < count; i++) {
+        is_alone &=
+            members[i].votes == (members[i].id == quorum_self(m->quorum));
+    }
+    if (is_alone) {
         return ERR_NONE;
     }
     quorum_close(m->quorum, membership_abandoned, NULL);

@@ -11,6 +11,9 @@
  *                 lowest node.id founds the cluster. Otherwise it waits, and
  *                 logs which peers it waits for.
  *
+ * A lone voter that lists three or more peers gives votes only to two new nodes
+ * at once.
+ *
  * Threads: the control loop's. */
 #ifndef CLUSTER_MEMBERSHIP_H
 #define CLUSTER_MEMBERSHIP_H
@@ -77,10 +80,22 @@ bool membership_has_lost_disk(const struct membership *membership,
 void membership_abstain(struct membership *membership);
 /* A node that stays out because it has applied other commands; -1: none. */
 int32_t membership_diverged_peer(const struct membership *membership);
-/* Takes a new cluster.peers; the mesh is configured already. It removes no
- * member. */
+/* Takes a new cluster.peers; the mesh is configured already. It removes an
+ * unlisted member only if that member has never registered as a broker. */
 void membership_set_peers(struct membership *membership,
                           const struct membership_peer *peers, uint32_t count);
+
+/* The nodes that are to become brokers. Zero, except on the leader. */
+struct membership_growth {
+    int32_t joining; /* members that have not registered yet */
+    bool needs_pair; /* a standby gets its vote only together with another */
+    /* The silent ones among those members, and with needs_pair the peers that
+     * are not members. Addresses are borrowed until the caller returns. */
+    struct membership_peer missing[QUORUM_MEMBERS_MAX];
+    uint32_t missing_count;
+};
+
+struct membership_growth membership_growth(const struct membership *membership);
 
 /* On the leader: works towards removing a node from the quorum, and returns
  * true once the node is not a member. Call it again until then. A leader that

@@ -6,6 +6,19 @@
 
 enum { ADMIT_DIVERGED_MS = 5000 }; /* such a node asks ten times a second */
 
+static void admit_tell_pair(const struct membership *m)
+{
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(m->quorum, members);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (members[i].votes && members[i].id != quorum_self(m->quorum)) {
+            trace(TRACE_INFO, "cluster: node %d is now a voter",
+                  quorum_node_id(members[i].id));
+        }
+    }
+}
+
 static void admit_changed(struct quorum_proposal *proposal, enum err err,
                           uint64_t index)
 {
@@ -21,6 +34,8 @@ static void admit_changed(struct quorum_proposal *proposal, enum err err,
     if (m->change.kind == QUORUM_ADD) {
         trace(TRACE_INFO, "cluster: node %d joins at %s", node,
               m->change_address);
+    } else if (m->change.kind == QUORUM_PROMOTE_PAIR) {
+        admit_tell_pair(m);
     } else if (m->change.kind == QUORUM_REMOVE && m->removal_reason != NULL) {
         trace(TRACE_WARN, "cluster: node %d is no longer a voter, because %s",
               node, m->removal_reason);
@@ -60,6 +75,85 @@ bool membership_remove(struct membership *m, int32_t node_id)
     return id == 0 && quorum_members_are_agreed(m->quorum);
 }
 
+static struct forming_cluster admit_cluster(const struct membership *m)
+{
+    struct forming_cluster cluster = {.peers_count = m->options.peers_count,
+                                      .term = quorum_term(m->quorum)};
+
+    cluster.count = quorum_members(m->quorum, cluster.members);
+    return cluster;
+}
+
+static bool admit_is_listed(const struct membership *m, int32_t node_id)
+{
+    for (uint32_t i = 0; i < m->options.peers_count; i++) {
+        if (m->options.peers[i].node_id == node_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether another node has not registered as a broker yet. */
+static bool admit_is_new(const struct membership *m, int32_t node_id)
+{
+    return node_id != m->options.node_id &&
+           brokers_find(meta_state(m->options.meta)->brokers, node_id) == NULL;
+}
+
+/* `cluster leave` knows only brokers, so it cannot remove such a member. */
+void membership_admit_prune(struct membership *m)
+{
+    struct forming_cluster cluster;
+
+    if (!m->has_new_peers || m->is_changing || quorum_leader(m->quorum) == 0) {
+        return;
+    }
+    cluster = admit_cluster(m);
+    for (uint32_t i = 0; quorum_is_leader(m->quorum) && i < cluster.count;
+         i++) {
+        int32_t node = quorum_node_id(cluster.members[i].id);
+
+        if (admit_is_new(m, node) && !admit_is_listed(m, node)) {
+            membership_admit_change(m, QUORUM_REMOVE, cluster.members[i].id,
+                                    STR_LIT(""));
+            m->removal_reason =
+                "it has not finished joining, and is not in cluster.peers";
+            return;
+        }
+    }
+    m->has_new_peers = false;
+}
+
+struct membership_growth membership_growth(const struct membership *m)
+{
+    struct forming_cluster cluster = admit_cluster(m);
+    struct membership_growth growth = {
+        .needs_pair = cluster.count > 1 && forming_needs_pair(&cluster)};
+
+    if (!quorum_is_leader(m->quorum)) {
+        return (struct membership_growth){0};
+    }
+    for (uint32_t i = 0; i < cluster.count; i++) {
+        const struct quorum_member *member = &cluster.members[i];
+        int32_t node = quorum_node_id(member->id);
+
+        growth.joining += admit_is_new(m, node);
+        if (admit_is_new(m, node) && member->silent_ms >= FORMING_SILENT_MS) {
+            growth.missing[growth.missing_count++] =
+                (struct membership_peer){node, member->address};
+        }
+    }
+    for (uint32_t i = 0; growth.needs_pair && i < m->options.peers_count &&
+                         growth.missing_count < ARRAY_COUNT(growth.missing);
+         i++) {
+        if (membership_find(m, m->options.peers[i].node_id).id == 0) {
+            growth.missing[growth.missing_count++] = m->options.peers[i];
+        }
+    }
+    return growth;
+}
+
 /* Whether a broker that is not a member should join again. */
 static bool admit_is_wanted(const struct membership *m,
                             const struct member_hello *hello)
@@ -75,8 +169,7 @@ static bool admit_is_wanted(const struct membership *m,
 static enum forming_verdict admit_step(struct membership *m,
                                        const struct member_hello *hello)
 {
-    struct quorum_member members[QUORUM_MEMBERS_MAX];
-    uint32_t count = quorum_members(m->quorum, members);
+    struct forming_cluster cluster = admit_cluster(m);
     struct forming_admission step;
 
     if ((uint64_t)hello->leader != quorum_self(m->quorum) ||
@@ -87,7 +180,7 @@ static enum forming_verdict admit_step(struct membership *m,
     if (hello->supported_level < meta_state(m->options.meta)->schema_version) {
         return FORMING_ASK_AGAIN;
     }
-    step = forming_admit(members, count, quorum_term(m->quorum), hello);
+    step = forming_admit(&cluster, hello);
     if (step.verdict == FORMING_REMOVED && admit_is_wanted(m, hello)) {
         struct quorum_member twin =
             membership_find(m, quorum_node_id((uint64_t)hello->id));

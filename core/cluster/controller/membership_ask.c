@@ -141,6 +141,7 @@ static void ask_call_all(struct membership *m, const struct forming_plan *plan)
         .is_outdated = m->is_outdated && !m->is_excused,
         .is_unreached = m->reached_by != plan->leader,
         .is_diverged = plan->action == FORMING_DIVERGED,
+        .has_partitions = m->options.disk->has_partitions,
         .supported_level = STATE_SCHEMA_VERSION,
     };
 

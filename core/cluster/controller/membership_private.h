@@ -46,6 +46,7 @@ struct membership {
     const char *removal_reason; /* of that change; NULL: the broker leaves */
     char change_address[MESH_ADDRESS_BYTES];
     bool is_changing;
+    bool has_new_peers; /* membership_admit_prune() is due */
     int32_t diverged_node;
     int64_t diverged_until_ms;
 };
@@ -63,6 +64,9 @@ void membership_ask_stop(struct membership *membership);
 
 /* The handler of MESH_MEMBERS. */
 void membership_admit_request(void *arg, struct mesh_request *request);
+/* Once after a start or a reload: the leader removes the members that are
+ * neither brokers nor in cluster.peers. Call it after each change. */
+void membership_admit_prune(struct membership *membership);
 /* Proposes a change, unless one is under way. Nobody hears of a failure: the
  * callers repeat themselves until they see the result. */
 void membership_admit_change(struct membership *membership,

@@ -1,7 +1,8 @@
 /* members.c - who is in the quorum, and the rules for changing that.
  *
  * A change is one entry with the whole new membership. It differs from the old
- * one in a single member, and counts from the moment it is in a node's log. */
+ * one in a single member, and counts from the moment it is in a node's log.
+ * members_promote_pair() is the exception. */
 #include "base/must.h"
 #include "cluster/quorum/quorum_private.h"
 
@@ -133,6 +134,31 @@ static bool members_has_caught_up(const struct quorum *q, uint64_t id)
            stored + MEMBERS_LAG_ENTRIES >= q->applied;
 }
 
+/* The two new voters are a majority without the old one. That is safe, because
+ * only the old voter can lead without this entry, and it syncs the entry before
+ * it sends it (G8). So the old membership has ended before the new one begins.
+ */
+static enum err members_promote_pair(const struct quorum *q,
+                                     struct voters *voters, uint32_t at)
+{
+    if (!voters_is_lone(voters, q->options.id) ||
+        voters->servers[at].role == VOTERS_VOTER) {
+        return ERR_INVALID;
+    }
+    if (!members_has_caught_up(q, voters->servers[at].id)) {
+        return ERR_BUSY;
+    }
+    voters->servers[at].role = VOTERS_VOTER;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        if (voters->servers[i].role != VOTERS_VOTER &&
+            members_has_caught_up(q, voters->servers[i].id)) {
+            voters->servers[i].role = VOTERS_VOTER;
+            return ERR_NONE;
+        }
+    }
+    return ERR_BUSY;
+}
+
 static enum err members_edit(const struct quorum *q, struct voters *voters,
                              const struct quorum_change *change)
 {
@@ -145,6 +171,9 @@ static enum err members_edit(const struct quorum *q, struct voters *voters,
     }
     if (found == NULL) {
         return ERR_NOT_FOUND;
+    }
+    if (change->kind == QUORUM_PROMOTE_PAIR) {
+        return members_promote_pair(q, voters, at);
     }
     if (change->kind == QUORUM_PROMOTE) {
         voters->servers[at].role = VOTERS_VOTER;

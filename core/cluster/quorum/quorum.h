@@ -286,6 +286,9 @@ enum quorum_change_kind {
     QUORUM_ADD,     /* as a standby; a member only gets the new address */
     QUORUM_PROMOTE, /* a standby that has caught up becomes a voter */
     QUORUM_REMOVE,
+    /* For the only voter: promotes this standby and a second one in one entry.
+     * Two voters would both be needed for every commit. */
+    QUORUM_PROMOTE_PAIR,
 };
 
 /* Caller's memory, in use until proposal.done. */
@@ -300,7 +303,8 @@ struct quorum_change {
  * Errors (in done): those of quorum_propose(); ERR_BUSY (another change is
  * under way, the standby is behind, or too few of the resulting voters answer);
  * ERR_NOT_FOUND; ERR_EXISTS (another member has the address or the node.id);
- * ERR_LIMIT; ERR_INVALID (a leader cannot remove itself: transfer first). */
+ * ERR_LIMIT; ERR_INVALID (a leader cannot remove itself: transfer first; only
+ * a lone voter promotes a pair). */
 void quorum_change(struct quorum *quorum, struct quorum_change *change);
 
 /* Hands leadership to the voter with node_id; -1: to the first voter that has

@@ -74,6 +74,7 @@ enum problem_kind {
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
+    PROBLEM_GROWTH,      /* the cluster waits for a new broker */
     PROBLEM_LOGIN,       /* no listener has a login; no keys for tokens */
     PROBLEM_LISTENER,    /* clients of a listener cannot find this broker */
     PROBLEM_ALERT,       /* an alert fires, or its query fails */
@@ -156,6 +157,7 @@ void problems_find_unconfirmed_leaders(struct problems *problems);
 void problems_find_short_history(struct problems *problems);
 void problems_find_wrong_clock(struct problems *problems);
 void problems_find_moved_brokers(struct problems *problems);
+void problems_find_missing_brokers(struct problems *problems);
 void problems_find_other_defaults(struct problems *problems);
 void problems_find_listeners(struct problems *problems);
 void problems_find_missing_login(struct problems *problems);

@@ -111,6 +111,35 @@ static bool join_awaits(const struct party *party,
     return false;
 }
 
+/* NULL: all brokers of the party vote and serve. A broker that is connected but
+ * has no vote may wait for another one, so the others are named first. */
+static const char *join_find_absent(const struct party *party,
+                                    struct cluster_view *view)
+{
+    int32_t waiting = -1;
+
+    for (int32_t i = 0; i < party->count; i++) {
+        int32_t id = party->ids[i];
+        struct cluster_member member = cluster_view_member(view, id);
+
+        if (member.is_reachable && !member.is_voter) {
+            waiting = id;
+        } else if (!member.is_voter ||
+                   !brokers_is_live(view->state.brokers, id)) {
+            return arena_printf(&view->arena,
+                                "waiting for broker %d to start and connect",
+                                id)
+                .ptr;
+        }
+    }
+    return waiting < 0 ? NULL
+                       : arena_printf(&view->arena,
+                                      "broker %d is connected, but has no vote "
+                                      "yet: see `tidemark cluster status`",
+                                      waiting)
+                             .ptr;
+}
+
 static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
 {
     const struct party *party = arg;
@@ -122,16 +151,7 @@ static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
             cluster_left_add(&left, view, &view->partitions[i]);
         }
     }
-    for (int32_t i = party->count - 1; i >= 0; i--) {
-        if (!brokers_is_live(view->state.brokers, party->ids[i]) ||
-            !cluster_view_member(view, party->ids[i]).is_voter) {
-            left.obstacle =
-                arena_printf(&view->arena,
-                             "waiting for broker %d to start and connect",
-                             party->ids[i])
-                    .ptr;
-        }
-    }
+    left.obstacle = join_find_absent(party, view);
     if (!view->has_peers || view->controller < 0) {
         left.obstacle = view->has_peers
                             ? "there is no controller"
@@ -183,7 +203,7 @@ static enum err join_run(struct cluster_verb *job, const struct party *party)
     }
     err = cluster_wait(
         job, join_look, party,
-        "a broker joins as soon as it runs with an empty data folder and the "
+        "a broker joins when it runs with an empty data folder and the "
         "same `cluster` table, or its log says why not");
     if (!err) {
         party_print(

@@ -1,13 +1,17 @@
 """`tidemark cluster join`, `balance` and `leave`."""
 import collections
+import itertools
 import os
 import pty
 import signal
 import subprocess
 
+import calls
+import records
 from cluster import until
 from node import PROGRAM
 from placing import place
+from recovery import commit
 from reports import rows, status
 from workload import PARTITIONS, TOPIC, Workload
 
@@ -45,6 +49,99 @@ def test_one_broker_becomes_three_and_one_again_under_load(new_cluster):
     cluster.configure(peers=[])
     cluster.start(cluster[3])
     cluster.produce(TOPIC, [b"alone again"])
+
+
+def begin_growth(new_cluster):
+    """Broker 1 has a topic and lists three peers, of which only 2 runs."""
+    cluster = new_cluster()
+    cluster.configure(peers=[])
+    cluster.start(cluster[1]).create("t")
+    cluster.configure()
+    cluster[2].spawn()
+    cluster[1].cli("cluster", "join", "--timeout", "0", status=1)
+    cluster[1].wait_says("node 2 joins")
+    return cluster
+
+
+def assert_serves(node):
+    """Broker 1 takes a record and a commit, without a retry."""
+    with node.connect() as connection:
+        assert calls.produce(connection, "t", records.batch([b"x"]))[
+            "ErrorCode"] == 0
+        assert calls.commit(connection, "g", "t", 1) == 0
+
+
+def wait_missing(node, *ids):
+    until(f"the status waits for {ids}", lambda: sorted(
+        int(row["text"].split()[5]) for row in status(node, 0)["problem"]
+        if row["problem"] == "growth") == list(ids))
+
+
+def replicas(node):
+    """The number of replicas of "t", and how many must be in sync."""
+    return node.sql("select json_array_length(replicas), min_insync "
+                    "from partitions")[0]
+
+
+def test_the_loss_of_a_new_broker_never_stops_the_old_one(new_cluster):
+    one, two, three = cluster = begin_growth(new_cluster)
+    two.wait_says("waiting for a second new broker")
+    wait_missing(one, 3)
+    assert "waiting for broker 3" in one.cli(
+        "cluster", "join", "--timeout", "0", status=1).stderr
+    two.lose_disk()
+    assert_serves(one)
+    wait_missing(one, 2, 3)
+    two.spawn()
+    wait_missing(one, 3)
+    # Broker 3 dies at each sync until it has a vote, and returns empty.
+    for at in itertools.count(1):
+        three.spawn(FAULT_PATHS="quorum/log/0", FAULT_CALLS="sync",
+                    FAULT_AT=at, FAULT_HOW="kill")
+        assert three.ended(60) == -signal.SIGKILL
+        three.lose_disk()
+        assert_serves(one)
+        if "node 3 is now a voter" in one.log.read_text():
+            break
+    assert two.serves(60)
+    wait_missing(one, 3)
+    assert replicas(one) == (1, 1)
+    # Then it dies while it copies.
+    three.spawn(FAULT_PATHS="log/t-0/0", FAULT_CALLS="write", FAULT_AT=1,
+                FAULT_HOW="kill")
+    assert three.ended(60) == -signal.SIGKILL
+    three.lose_disk()
+    assert_serves(one)
+    assert replicas(one) == (3, 1)
+    three.spawn()
+    one.cli("cluster", "join")
+    assert replicas(one) == (3, 2)
+    two.lose_disk()
+    cluster.produce("t", [b"last"])
+    commit(cluster, "t", 2)
+
+
+def test_a_growth_can_end_at_two_brokers(new_cluster):
+    one, two, three = cluster = begin_growth(new_cluster)
+    three.spawn(FAULT_PATHS="quorum/log/0", FAULT_CALLS="sync", FAULT_AT=1,
+                FAULT_HOW="kill")
+    assert three.ended(60) == -signal.SIGKILL
+    cluster.configure(peers=[one, two])
+    one.reload()
+    one.cli("cluster", "join")
+    assert replicas(one) == (2, 2)
+    assert not status(one, 0)["problem"]
+
+
+def test_a_growth_can_be_given_up(new_cluster):
+    one, two, _ = cluster = begin_growth(new_cluster)
+    two.kill()
+    one.stop()
+    cluster.configure(peers=[])
+    cluster.start(one)
+    assert_serves(one)
+    one.wait_says("is not in cluster.peers")
+    assert not status(one, 0)["problem"]
 
 
 def interrupt_at_the_bar(node, *args):

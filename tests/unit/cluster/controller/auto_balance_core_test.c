@@ -10,7 +10,7 @@ static int32_t tend(struct world *w)
 {
     struct command c;
 
-    if (auto_balance_plan_moves(&w->state, &w->arena, &c)) {
+    if (auto_balance_plan_moves(&w->state, 0, &w->arena, &c)) {
         assert_int_equal(world_do(w, c), ERR_NONE);
     }
     return c.reassign.partitions_count;
@@ -46,7 +46,7 @@ static void the_choice_of_an_operator_stands(void **unused)
     assert_int_equal(tend(&w), 0);
     world_say(&w, "untopic T");
     world_create(&w, 1, "1", TOPIC_FACTOR_UNSET);
-    assert_true(auto_balance_plan_moves(&w.state, &w.arena, &c));
+    assert_true(auto_balance_plan_moves(&w.state, 0, &w.arena, &c));
     world_move(&w, "12");
     assert_int_equal(world_do(&w, c), ERR_INVALID_UPDATE_VERSION);
     assert_int_equal(tend(&w), 0);

@@ -102,9 +102,13 @@ static void a_node_with_the_id_of_the_leader_is_refused(void **state)
 static void expect_step(struct quorum_member other, struct member_hello hello,
                         struct forming_admission wanted)
 {
-    struct quorum_member members[] = {
-        {.id = quorum_id(1), .address = "one", .votes = true}, other};
-    struct forming_admission step = forming_admit(members, 2, 7, &hello);
+    struct forming_cluster cluster = {
+        .members = {{.id = quorum_id(1), .address = "one", .votes = true},
+                    other},
+        .count = 2,
+        .peers_count = 2,
+        .term = 7};
+    struct forming_admission step = forming_admit(&cluster, &hello);
 
     assert_int_equal(step.verdict, wanted.verdict);
     assert_int_equal(step.id, wanted.id);

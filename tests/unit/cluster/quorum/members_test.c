@@ -170,6 +170,7 @@ static void a_standby_gets_entries_and_then_a_vote(void **state)
     assert_int_equal(try_change(n, QUORUM_PROMOTE, 4), ERR_BUSY);
     assert_true(count_sent(n, 0, 4, 0) > 0);
     acknowledge(n, 4);
+    assert_int_equal(try_change(n, QUORUM_PROMOTE_PAIR, 4), ERR_INVALID);
     assert_int_equal(try_change(n, QUORUM_PROMOTE, 4), ERR_TORN); /* 2 of 4 */
     acknowledge(n, 4);
     assert_int_equal(outcome, ERR_NONE);
