@@ -4,8 +4,11 @@
  *
  *   FULL_PROGRAM  the process that it is for, by its name (tidemark)
  *   FULL_FOLDER   the folder that is the volume
- *   FULL_BYTES    how many bytes it has; 0: it never gets full, and tells zeros,
- *                 as file systems do that know no sizes
+ *   FULL_BYTES    how many bytes it has; 0: it never gets full, and tells
+ * zeros, as file systems do that know no sizes FULL_TAKEN    a file with an
+ * int64_t that may change at any time: the bytes that other programs have
+ * taken. While it is 0, all writes fit, which saves a busy broker the look at
+ * all its files
  *
  * What is used is what the files of the folder take on the disk: looked up at
  * each call, so that whoever removes a file, or puts one there, from outside
@@ -13,9 +16,10 @@
  * ENOSPC, and statvfs() tells the numbers of the volume. Blocks are 4 KiB;
  * names and folders take nothing.
  *
- * System calls are made directly, as in fault_shim.c.
+ * Writes that fit go on to the next library.
  */
 #include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -25,6 +29,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -32,22 +37,40 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+/* The function of that name in the next library. */
+#define NEXT(name) (__extension__(__typeof__(&name)) dlsym(RTLD_NEXT, #name))
+
 enum { BLOCK = 4096, STAT_BLOCK = 512 };
 
 static struct {
     bool on;
     char folder[PATH_MAX];
     uint64_t bytes;
+    _Atomic uint64_t *taken; /* NULL without FULL_TAKEN */
 } volume;
 
 /* What is used changes within calls of one thread at a time. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void map_taken(const char *path)
+{
+    int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY);
+
+    volume.taken =
+        mmap(NULL, sizeof *volume.taken, PROT_READ, MAP_SHARED, fd, 0);
+    if (volume.taken == MAP_FAILED) {
+        perror(path);
+        _exit(1);
+    }
+    syscall(SYS_close, fd);
+}
 
 __attribute__((constructor)) static void begin(void)
 {
     const char *program = getenv("FULL_PROGRAM");
     const char *folder = getenv("FULL_FOLDER");
     const char *bytes = getenv("FULL_BYTES");
+    const char *taken = getenv("FULL_TAKEN");
     char exe[PATH_MAX];
     ssize_t length = syscall(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", exe,
                              sizeof exe - 1);
@@ -61,6 +84,9 @@ __attribute__((constructor)) static void begin(void)
     }
     snprintf(volume.folder, sizeof volume.folder, "%s", folder);
     volume.bytes = strtoull(bytes, NULL, 10);
+    if (taken != NULL) {
+        map_taken(taken);
+    }
     volume.on = true;
 }
 
@@ -93,7 +119,8 @@ static uint64_t used_below(const char *folder)
 
 static uint64_t left(void)
 {
-    uint64_t used = used_below(volume.folder);
+    uint64_t used =
+        used_below(volume.folder) + (volume.taken == NULL ? 0 : *volume.taken);
 
     return used < volume.bytes ? volume.bytes - used : 0;
 }
@@ -112,7 +139,7 @@ static bool is_ours(int fd)
     char path[PATH_MAX];
     ssize_t length;
 
-    if (!volume.on) {
+    if (!volume.on || (volume.taken != NULL && *volume.taken == 0)) {
         return false;
     }
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
@@ -158,34 +185,46 @@ static bool fits(int fd, uint64_t end)
 ssize_t write(int fd, const void *bytes, size_t count)
 {
     GUARDED(fd, (uint64_t)lseek(fd, 0, SEEK_CUR) + count,
-            syscall(SYS_write, fd, bytes, count));
+            NEXT(write)(fd, bytes, count));
 }
 
-ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at)
-{
-    GUARDED(fd, (uint64_t)at + count,
-            syscall(SYS_pwrite64, fd, bytes, count, at));
-}
-
-ssize_t pwrite(int fd, const void *bytes, size_t count, off_t at)
-{
-    return pwrite64(fd, bytes, count, at);
-}
-
-ssize_t pwritev64(int fd, const struct iovec *parts, int count, off64_t at)
+static uint64_t bytes_of(const struct iovec *parts, int count)
 {
     uint64_t bytes = 0;
 
     for (int i = 0; i < count; i++) {
         bytes += parts[i].iov_len;
     }
-    GUARDED(fd, (uint64_t)at + bytes,
-            syscall(SYS_pwritev, fd, parts, count, at, 0L));
+    return bytes;
+}
+
+/* power_shim.c turns each write() into this call. */
+ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    GUARDED(fd, (uint64_t)lseek(fd, 0, SEEK_CUR) + bytes_of(parts, count),
+            NEXT(writev)(fd, parts, count));
+}
+
+ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at)
+{
+    GUARDED(fd, (uint64_t)at + count, NEXT(pwrite)(fd, bytes, count, at));
+}
+
+ssize_t pwrite(int fd, const void *bytes, size_t count, off_t at)
+{
+    GUARDED(fd, (uint64_t)at + count, NEXT(pwrite)(fd, bytes, count, at));
+}
+
+ssize_t pwritev64(int fd, const struct iovec *parts, int count, off64_t at)
+{
+    GUARDED(fd, (uint64_t)at + bytes_of(parts, count),
+            NEXT(pwritev)(fd, parts, count, at));
 }
 
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t at)
 {
-    return pwritev64(fd, parts, count, at);
+    GUARDED(fd, (uint64_t)at + bytes_of(parts, count),
+            NEXT(pwritev)(fd, parts, count, at));
 }
 
 static long allocate(int fd, int mode, off64_t at, off64_t bytes)

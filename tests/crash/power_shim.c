@@ -337,7 +337,8 @@ static int power_open(const char *path, int flags, mode_t mode)
     bool existed;
     int fd;
 
-    if (!power_watches_path(path)) {
+    /* full_shim.c opens folders during a write, so under the lock. */
+    if (!power_watches_path(path) || (flags & O_DIRECTORY) != 0) {
         return NEXT(open)(path, flags, mode);
     }
     if ((flags & (O_DSYNC | O_DIRECT)) != 0) {

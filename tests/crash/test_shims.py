@@ -8,6 +8,7 @@ import pytest
 
 from node import preloading
 from slow import SlowDisk
+from volumes import Shared
 
 PAGE = 4096
 # Evaluates each line. It calls the C functions that a broker calls.
@@ -25,6 +26,9 @@ def pread(at, size):
     return result(c.pread(opened(), data, c_long(size), c_long(at)))
 def pwrite(at, size):
     return result(c.pwrite(opened(), data, c_long(size), c_long(at)))
+def append(size):
+    os.lseek(fd := opened(), 0, os.SEEK_END)
+    return result(c.write(fd, data, c_long(size)))
 def nowait(at, size):
     part = (c_long * 2)(ctypes.addressof(data), size)
     return result(c.preadv2(opened(), part, 1, c_long(at), os.RWF_NOWAIT))
@@ -49,10 +53,15 @@ class Machine:
         self.path = self.root / "file"
         self.path.write_bytes(bytes(4 * PAGE))
         self.disk = SlowDisk(folder)
-        env = self.disk.env | {
+        self.volume = Shared(self.root, 1 << 30, folder / "taken")
+        self.journal = folder / "journal"
+        self.calls = folder / "calls"
+        env = {
+            **self.disk.env,
+            **self.volume.start,
             "POWER_ROOT": self.root,
-            "POWER_JOURNAL": folder / "journal",
-            "FAULT_AT": 0,
+            "POWER_JOURNAL": self.journal,
+            "FAULT_LOG": self.calls,
         }
         env = preloading(env, os.path.realpath(sys.executable))
         env["LD_PRELOAD"] = ":".join(  # Python needs no sanitizer
@@ -110,3 +119,17 @@ def test_a_bad_sector_stays_with_its_inode(machine):
     machine.path.unlink()
     machine.path.write_bytes(bytes(PAGE))
     assert machine("pread(0, 4096)") == "4096"
+
+
+def test_a_volume_fills_and_is_freed_while_the_other_shims_work(machine):
+    machine.disk.fail_reads(machine.path, 0, PAGE)
+    machine.volume.fill(but=PAGE)
+    assert machine("os.statvfs(sys.argv[1]).f_bavail") == "1"
+    assert machine("append(4096), append(1)") == "(4096, 'ENOSPC')"
+    assert machine("pwrite(20480, 1), pread(0, 1)") == "('ENOSPC', 'EIO')"
+    assert machine("pwrite(0, 4096), pread(0, 1)") == "(4096, 1)"
+    machine.volume.free()
+    assert machine("append(1), os.fsync(opened())") == "(1, None)"
+    assert machine.disk.sync_count() == 1
+    assert machine.journal.read_bytes().count(b"write\t") == 3
+    assert machine.calls.read_text().count(f" {machine.path}\n") == 4

@@ -2,6 +2,7 @@
 import os
 import pathlib
 import shutil
+import struct
 import subprocess
 
 import pytest
@@ -47,9 +48,9 @@ class Mounted:
 class MadeUp:
     """A folder that full_shim.c holds to be a volume."""
 
-    def __init__(self, folder):
-        self.seen = folder
-        self.start = {"FULL_BYTES": BYTES, "FULL_FOLDER": folder}
+    def __init__(self, folder, size=BYTES):
+        self.seen, self.size = folder, size
+        self.start = {"FULL_BYTES": size, "FULL_FOLDER": folder}
 
     def left(self):
         used = 0
@@ -59,10 +60,31 @@ class MadeUp:
                     used += os.lstat(os.path.join(folder, name)).st_blocks
                 except FileNotFoundError:
                     pass
-        return BYTES - used * 512
+        return self.size - used * 512
 
     def close(self):
         pass
+
+
+class Shared(MadeUp):
+    """A volume that other programs fill and free, without a file in it.
+    `control` is the path of a new file outside the volume."""
+
+    def __init__(self, folder, size, control):
+        super().__init__(folder, size)
+        self.control = control
+        self.control.write_bytes(bytes(8))
+        self.start["FULL_TAKEN"] = control
+
+    def take(self, count):
+        with open(self.control, "r+b") as file:
+            file.write(struct.pack("q", count))
+
+    def fill(self, but=0):
+        self.take(self.left() - but)
+
+    def free(self):
+        self.take(0)
 
 
 def fill(volume, but=0):
