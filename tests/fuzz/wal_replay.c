@@ -11,7 +11,7 @@
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
 #include "storage/log/log.h"
-#include "storage/offline/redo.h"
+#include "lib/replay.h"
 #include "storage/wal/wal_files.h"
 #include "storage/wal/wal_record_core.h"
 
@@ -142,7 +142,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
                            NULL));
         mem_free(path);
     }
-    must(redo_logs(disk, "/", NULL) == ERR_NONE);
+    must(!replay_with(disk, "/", (struct redo_options){.skips_gaps = true},
+                      NULL));
     must(disk_list(disk, "/", refuse_wal_file, NULL, NULL) == ERR_NONE);
     open_logs();
     simenv_close(w.simenv);

@@ -36,7 +36,7 @@
 #include "storage/log/log_private.h"
 #include "storage/log/log_repair.h"
 #include "storage/offline/extent.h"
-#include "storage/offline/redo.h"
+#include "lib/replay.h"
 #include "sim/txn_history.h"
 #include "storage/wal/wal.h"
 #include <stdarg.h>
@@ -827,7 +827,7 @@ static void open_wal(void)
     struct why why;
 
     check_age();
-    if (redo_logs(simdisk_disk(w.sim), "/log", &why)) {
+    if (replay_all(simdisk_disk(w.sim), "/log", &why)) {
         wrong("could not replay: %s", why.text);
     }
     options.limits.log_bytes_max = 1000 + (uint32_t)below(8000);

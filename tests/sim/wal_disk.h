@@ -232,7 +232,7 @@ static enum err disk_move(struct disk *disk, const char *from, const char *to,
     struct wal_name before;
     struct wal_name after;
 
-    if (names_ends_with(to, ".wal.cut")) {
+    if (names_ends_with(to, ".wal.cut") && !w.skips_gaps) {
         wrong("the replay reports false damage in %s", from);
     }
     if (!err && w.bug == BUG_SALT && is_wal_path(from, &before) &&

@@ -102,6 +102,7 @@ static struct world {
     enum err change_err;
     bool has_moved; /* by the last change */
     bool is_replaying;
+    bool skips_gaps; /* so the replay keeps its files as *.wal.cut */
     bool is_full;
     bool lacks_descriptors;
     bool had_shortage; /* of either, since the start */

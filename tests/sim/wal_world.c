@@ -43,7 +43,7 @@
 #include "base/trace.h"
 #include "storage/log/log_change.h"
 #include "storage/log/log_hurry.h"
-#include "storage/offline/redo.h"
+#include "lib/replay.h"
 #include "sim/wal_disk.h"
 #include <stdlib.h>
 
@@ -451,7 +451,7 @@ static void open_log(struct partition *p, bool is_clean)
 
 static void see_name(void *arg, const char *name, bool is_folder)
 {
-    if (strstr(name, ".wal") != NULL || strstr(name, WAL_MARK) != NULL) {
+    if (names_ends_with(name, ".wal") || strstr(name, WAL_MARK) != NULL) {
         wrong("%s leaves %s", (const char *)arg, name);
     }
 }
@@ -463,13 +463,20 @@ static void check_no_file(const char *after)
 
 static void start(bool is_clean)
 {
+    struct redo_options options = {.sharing_min =
+                                       w.seed % 4 == 0 ? SIZE_MAX : w.seed % 4};
     struct why why;
     enum err err;
 
     w.had_shortage = false;
     w.is_replaying = true;
-    err = redo_logs_sharing(&w.fault.disk, ROOT, w.seed % 4, &why);
-    w.is_replaying = false;
+    err = replay_with(&w.fault.disk, ROOT, options, &why);
+    if (err == ERR_DAMAGED && strstr(why.text, "another topic") != NULL) {
+        /* replace_folder() has deleted that topic. */
+        w.skips_gaps = options.skips_gaps = true;
+        err = replay_with(&w.fault.disk, ROOT, options, &why);
+    }
+    w.is_replaying = w.skips_gaps = false;
     if (err == ERR_DAMAGED) {
         wrong("a false alarm: %s", why.text);
     }

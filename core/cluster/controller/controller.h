@@ -66,6 +66,9 @@ struct controller_options {
     void (*make_room)(void *arg);
     /* The node cannot go on (a disk failed, the state is not ours). */
     void (*failed)(void *arg, const struct why *why);
+    /* The state is current, and no log is open yet. Gives NULL, or in a cluster
+     * a static reason to wait and ask again. May be NULL. */
+    const char *(*finish_replay)(void *arg);
     /* With peers only. The start takes long, for this reason; repeated. */
     void (*waiting)(void *arg, const char *reason);
     /* With peers only. The cluster has removed this node, which should stop. */

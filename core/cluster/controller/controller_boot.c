@@ -175,11 +175,24 @@ controller_boot_registration(struct controller *controller, struct arena *arena)
             .is_async = options->topic_defaults.flush == TOPIC_FLUSH_ASYNC}};
 }
 
+static bool controller_boot_has_replayed(struct controller *controller)
+{
+    const struct controller_options *options = &controller->options;
+
+    controller->boot.replay_wait = options->finish_replay == NULL
+                                       ? NULL
+                                       : options->finish_replay(options->arg);
+    return controller->boot.replay_wait == NULL;
+}
+
 /* Compares the data folder with the cluster's newest state. */
 static enum err controller_boot_prepare(struct controller_change *change,
                                         const struct state *state,
                                         struct why *why)
 {
+    if (!controller_boot_has_replayed(change->controller)) {
+        return ERR_BUSY;
+    }
     controller_disk_register(change->controller,
                              &change->command.register_broker);
     return controller_missing_list(change, state, why);
@@ -340,7 +353,8 @@ void controller_boot_next(struct controller *controller)
             controller_boot_register(controller);
         }
     } else if (!controller->is_stopping &&
-               !controller_clocks_are_due(controller)) {
+               !controller_clocks_are_due(controller) &&
+               controller_boot_has_replayed(controller)) {
         controller->opened = true;
         controller_news_listeners(controller);
         spread_listen(controller);

@@ -208,7 +208,9 @@ static struct str controller_news_reason(const struct controller *controller,
     const char *joint = ": no answer from";
 
     if (quorum.leader_id >= 0) {
-        return STR_LIT("catching up with the cluster's metadata");
+        return controller->boot.replay_wait != NULL
+                   ? str_of(controller->boot.replay_wait)
+                   : STR_LIT("catching up with the cluster's metadata");
     }
     if (quorum.members_count == 0) {
         return STR_LIT("waiting for the other brokers of cluster.peers");

@@ -17,7 +17,8 @@ struct controller_boot {
     struct controller_change duty;
     struct controller_change registration;
     struct controller_change skip;
-    bool may_lack_schemas; /* so schema ids must skip */
+    bool may_lack_schemas;   /* so schema ids must skip */
+    const char *replay_wait; /* why the registration waits; NULL: it does not */
     struct arena
         opening;       /* the command that a single node's term begins with */
     bool has_reported; /* the metadata has the defaults of this run */

@@ -20,7 +20,6 @@
 #include "base/trace.h"
 #include "server/broker/broker_private.h"
 #include "server/broker/shown.h"
-#include "storage/offline/redo.h"
 #include "cluster/controller/auto_balance.h"
 #include "security/audit/change_audit.h"
 #include "cluster/controller/digest_check.h"
@@ -644,23 +643,6 @@ static void broker_open_replicas(struct server *server)
         replica_manager_open(server->controller, &options);
 }
 
-/* Only a broker with peers starts although a write-ahead file is missing. */
-static void broker_replay(struct server *server, struct disk *disk)
-{
-    const char *folder = folder_log_path(server->folder);
-    struct why why = {""};
-    int64_t appends;
-
-    if (redo_broker_logs(disk, folder,
-                         server->settings->cluster.mesh.peer_count > 1,
-                         &appends, &why)) {
-        broker_failed(server, &why);
-    }
-    if (server->clean_start == 0) {
-        server->clean_start = folder_unsealed_start(server->folder, appends);
-    }
-}
-
 static void broker_start(void *arg)
 {
     struct server *server = arg;
@@ -680,6 +662,7 @@ static void broker_start(void *arg)
         .max_feature_level = settings->cluster.max_feature_level,
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .peers = &settings->cluster.mesh,
+        .finish_replay = broker_finish_replay,
         .waiting = broker_waiting,
         .left = broker_left,
         .restart = broker_restart,
@@ -690,7 +673,7 @@ static void broker_start(void *arg)
     notify_starting(server->notify, "Starting: opening the data");
     reserve_watch(server->reserve, env);
     broker_listen_open(server);
-    broker_replay(server, env->disk);
+    broker_replay(server);
     if (settings->cluster.mesh.peer_count > 0) {
         server->start_timer.fire = broker_turn_away;
         env_timer_set(env, &server->start_timer, START_QUEUE_MS);
@@ -815,6 +798,7 @@ int broker_serve(const struct settings *settings,
     txn_link_free(server.txn_link);
     notify_free(server.notify);
     reserve_close(server.reserve);
+    gaps_fini(&server.gaps);
     folder_close(server.folder);
     settings_free(server.initial);
     arena_reset(&server.shown);

@@ -28,6 +28,7 @@
 #include "server/queue/queues.h"
 #include "server/repartition/repartition.h"
 #include "coordinator/txn/txn.h"
+#include "storage/offline/gap.h"
 
 #include <time.h>
 
@@ -40,6 +41,8 @@ struct server {
     struct reserve *reserve;
     uint64_t clean_start; /* the run that ended cleanly; 0: none */
     uint64_t starts;      /* the number of this one */
+    struct gaps gaps;     /* of the replay, until it is finished */
+    bool has_told_gaps;
     struct loops *loops;
     struct net *net;
     struct budget budget;
@@ -112,6 +115,11 @@ extern const struct admin_verb *const broker_verbs[];
 
 /* Prints why the broker cannot go on, and ends the process at once. */
 void broker_failed(void *arg, const struct why *why);
+
+/* Replays the write-ahead log into all folders that are available. */
+void broker_replay(struct server *server);
+/* controller_options.finish_replay; arg: the server. */
+const char *broker_finish_replay(void *arg);
 
 /* Replaces the process by a new start with the same arguments. */
 void broker_restart(void *arg);

@@ -10,9 +10,10 @@
  *    another program's: the replay starts over, and syncs each file.
  * 4. Remove the marks, and then the files, oldest first.
  *
- * An append is skipped if it lies below the log's flushed point, or if its
- * segment or folder is gone. It is also skipped if the folder is another
- * topic's, or, in a cluster, older than the append's leader epoch. */
+ * An append is skipped if it lies below the log's flushed point, if retention
+ * has deleted its segment, or, in a cluster, if the folder is older than its
+ * leader epoch. If a log cannot take an append for any other reason, it has a
+ * gap (gap.h): its folder is left alone, and step 4 is left out. */
 #include "storage/offline/redo.h"
 
 #include "base/array.h"
@@ -42,6 +43,9 @@ struct redo_log {
     bool shares_syncs;
     bool is_loaded;
     bool is_foreign;
+    bool has_other_id; /* in partition.metadata */
+    bool has_gap;
+    int64_t checked_base; /* of the last segment without a gap; -1: none */
     struct small_files_point stored;
     struct wal_point end; /* of the appends so far */
     int64_t visible;      /* the highest, also of appends below the point */
@@ -70,12 +74,15 @@ struct redo {
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
     int64_t appends;     /* records with batches */
-    bool has_loss;       /* of bytes in a file, or of a segment */
+    bool has_damage;     /* in a file */
+    bool has_loss;       /* of a segment */
     size_t sharing_min;  /* of logs, to sync the volume; 0: never */
     struct file *volume; /* NULL: each file is synced */
     bool has_failed_volume;
-    bool has_replicas;   /* other brokers supply what missing files had */
-    bool keeps_files;    /* an older folder was found */
+    bool has_replicas; /* other brokers supply what missing files had */
+    bool skips_gaps;
+    struct gaps gaps;
+    bool keeps_files;    /* a folder is older, or a gap was skipped */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
     struct {
@@ -181,6 +188,7 @@ static struct redo_log *redo_find_or_create(struct redo *redo,
                                  record->name.ptr);
         log->is_foreign = strlen(log->folder) > NAMES_FOLDER_BYTES_MAX;
         log->is_loaded = log->is_foreign;
+        log->checked_base = -1;
         map_put(&redo->logs, key, log);
     }
     return log;
@@ -215,7 +223,7 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
         err = pass(redo, log, &record, why);
     }
     file->damaged_bytes = reader.damaged_bytes;
-    redo->has_loss |= reader.damaged_bytes > 0;
+    redo->has_damage |= reader.damaged_bytes > 0;
     mem_free(bytes);
     return err;
 }
@@ -258,7 +266,7 @@ static enum err redo_load_log(struct redo *redo, struct redo_log *log,
     names_join(path, log->folder, NAMES_METADATA);
     err = disk_read_all(redo->disk, path, REDO_CLAIM_BYTES_MAX, &text, &count,
                         why);
-    log->is_foreign =
+    log->has_other_id =
         !err && small_files_parse_claim(str_sub(text, count), &id) &&
         !uuid_eq(id, topic_id) && !small_files_is_flipped_id(id, topic_id);
     mem_free(text);
@@ -448,19 +456,44 @@ static enum err redo_write(struct redo *redo, struct redo_log *log,
     return err;
 }
 
-static enum err redo_append(struct redo *redo, struct redo_log *log,
-                            const struct wal_record *record, struct why *why)
+/* Looks at a segment before its first append. */
+static enum err redo_find_gap(struct redo *redo, struct redo_log *log,
+                              const struct wal_record *record, struct why *why)
 {
-    const struct wal_point *point = &record->point;
+    size_t known = redo->gaps.count;
     enum err err = ERR_NONE;
 
-    if (redo->number <= log->forget_number) {
+    if (record->batches.len == 0 || log->is_foreign ||
+        log->checked_base == record->point.base) {
         return ERR_NONE;
     }
-    if (!log->is_loaded) {
-        err = redo_load_log(redo, log, record->topic_id, why);
+    if (log->has_other_id) {
+        gaps_add_folder(&redo->gaps, redo->folder, record, NULL);
+    } else if (record->point.offset > log->stored.offset) {
+        log->checked_base = record->point.base;
+        err = gaps_check_segment(
+            &redo->gaps, redo->disk, redo->folder, record,
+            redo->has_damage || redo_count_missing(redo) > 0, why);
     }
-    if (err || log->is_foreign || !redo_check_history(redo, log, record)) {
+    /* For a preview, and if gaps are skipped, the replay goes as far as it can.
+     */
+    log->has_gap =
+        redo->gaps.count > known && !redo->is_preview && !redo->skips_gaps;
+    log->is_foreign = log->has_other_id;
+    return err;
+}
+
+static enum err redo_place(struct redo *redo, struct redo_log *log,
+                           const struct wal_record *record, struct why *why)
+{
+    const struct wal_point *point = &record->point;
+    enum err err = log->is_loaded
+                       ? ERR_NONE
+                       : redo_load_log(redo, log, record->topic_id, why);
+
+    err = err ? err : redo_find_gap(redo, log, record, why);
+    if (err || log->has_gap || log->is_foreign || log->has_other_id ||
+        !redo_check_history(redo, log, record)) {
         return err;
     }
     log->visible = MAX(log->visible, point->visible);
@@ -478,6 +511,31 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
     return err || redo->is_preview || record->batches.len == 0
                ? err
                : redo_write(redo, log, record, why);
+}
+
+/* A disk error in one folder does not keep the other logs from their appends.
+ */
+static enum err redo_append(struct redo *redo, struct redo_log *log,
+                            const struct wal_record *record, struct why *why)
+{
+    struct why error = {""};
+    enum err err;
+
+    if (redo->number <= log->forget_number || log->has_gap) {
+        return ERR_NONE;
+    }
+    err = redo_place(redo, log, record, &error);
+    if (err == ERR_DISK) {
+        gaps_add_folder(&redo->gaps, redo->folder, record, &error);
+        log->has_gap = true;
+    } else if (err) {
+        return why_set(why, err, "%s", error.text);
+    }
+    if (log->has_gap) { /* a point would hide the appends from the next replay
+                         */
+        log->has_appends = log->is_unsynced = false;
+    }
+    return ERR_NONE;
 }
 
 /* From now on, recovery takes a bad batch below the last append for damage. A
@@ -636,6 +694,7 @@ static void redo_fini(struct redo *redo)
     map_fini(&redo->replayed);
     mem_free(redo->files);
     mem_free(redo->marks);
+    gaps_fini(&redo->gaps);
 }
 
 /* Steps 0 to 2. */
@@ -679,9 +738,15 @@ int64_t redo_start_of(const struct redo *redo, struct str name)
     if (log != NULL && log->is_older) {
         return INT64_MAX;
     }
-    return log == NULL || redo->has_loss || redo_count_missing(redo) > 0
+    return log == NULL || redo->has_damage || redo->has_loss ||
+                   redo_count_missing(redo) > 0
                ? -1
                : log->from;
+}
+
+const struct gaps *redo_gaps(const struct redo *redo)
+{
+    return &redo->gaps;
 }
 
 static enum err redo_tell_reader(struct redo *redo, struct redo_log *log,
@@ -723,6 +788,13 @@ static enum err redo_try(struct redo *redo, struct why *why)
         return err;
     }
     err = err ? err : redo_sync_logs(redo, why);
+    if (!err && redo->gaps.count > 0) {
+        if (!redo->skips_gaps) {
+            return ERR_NONE;
+        }
+        redo->keeps_files = true;
+        gaps_fini(&redo->gaps);
+    }
     for (size_t i = 0; !err && i < redo->mark_count; i++) {
         err = wal_mark_remove(redo->disk, redo->folder, redo->marks[i], why);
     }
@@ -738,13 +810,23 @@ static enum err redo_try(struct redo *redo, struct why *why)
 
 static int64_t redo_whole_appends(const struct redo *redo)
 {
-    return redo->has_loss || redo->keeps_files || redo_count_missing(redo) > 0
+    return redo->has_damage || redo->has_loss || redo->keeps_files ||
+                   redo->gaps.count > 0 || redo_count_missing(redo) > 0
                ? -1
                : redo->appends;
 }
 
-static enum err redo_run(struct redo fresh, int64_t *appends, struct why *why)
+enum err redo_logs(struct disk *disk, const char *folder,
+                   struct redo_options options, int64_t *appends,
+                   struct gaps *gaps, struct why *why)
 {
+    struct redo fresh = {.disk = disk,
+                         .folder = folder,
+                         .sharing_min = options.sharing_min > 0
+                                            ? options.sharing_min
+                                            : REDO_SHARING_LOGS_MIN,
+                         .has_replicas = options.has_replicas,
+                         .skips_gaps = options.skips_gaps};
     struct redo redo = fresh;
     enum err err = redo_try(&redo, why);
 
@@ -758,33 +840,10 @@ static enum err redo_run(struct redo fresh, int64_t *appends, struct why *why)
         err = redo_try(&redo, why);
     }
     *appends = redo_whole_appends(&redo);
+    *gaps = redo.gaps;
+    redo.gaps = (struct gaps){0};
     redo_fini(&redo);
     return err;
-}
-
-enum err redo_logs_sharing(struct disk *disk, const char *folder,
-                           size_t logs_min, struct why *why)
-{
-    int64_t appends;
-
-    return redo_run(
-        (struct redo){.disk = disk, .folder = folder, .sharing_min = logs_min},
-        &appends, why);
-}
-
-enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
-{
-    return redo_logs_sharing(disk, folder, REDO_SHARING_LOGS_MIN, why);
-}
-
-enum err redo_broker_logs(struct disk *disk, const char *folder,
-                          bool has_replicas, int64_t *appends, struct why *why)
-{
-    return redo_run((struct redo){.disk = disk,
-                                  .folder = folder,
-                                  .sharing_min = REDO_SHARING_LOGS_MIN,
-                                  .has_replicas = has_replicas},
-                    appends, why);
 }
 
 int64_t redo_count_appends(struct disk *disk, const char *folder)

@@ -4,26 +4,28 @@
 
 #include "base/str.h"
 #include "io/loop/file.h"
+#include "storage/offline/gap.h"
+
+struct redo_options {
+    bool has_replicas;  /* logs a missing write-ahead file, and goes on */
+    bool skips_gaps;    /* reports none, and keeps the files as *.wal.cut */
+    size_t sharing_min; /* of logs, to sync the volume; 0: the usual number */
+};
 
 /* folder: that of all logs, none of which is open; it may be absent. Afterwards
  * the segments have all acknowledged batches on disk, and there is no
  * write-ahead file. After an error or a crash, call it again. Blocks.
+ * *gaps: the caller's, with gaps_fini(). If there is one, the files stay, and
+ * no log may open until a later call reports none.
+ * *appends: as redo_count_appends(); also -1 if a log could not take them.
  * Errors: ERR_DAMAGED (a file is missing; nothing was changed), ERR_DISK,
  * ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
 MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
-                            struct why *why);
-/* The same for a broker. has_replicas: it logs a missing file, and goes on.
- * *appends: as redo_count_appends(); also -1 if a log could not take them. */
-MUST_USE enum err redo_broker_logs(struct disk *disk, const char *folder,
-                                   bool has_replicas, int64_t *appends,
-                                   struct why *why);
+                            struct redo_options options, int64_t *appends,
+                            struct gaps *gaps, struct why *why);
 /* The appends in all write-ahead files; -1: a file is missing or damaged.
  * Blocks. */
 int64_t redo_count_appends(struct disk *disk, const char *folder);
-
-/* For a simulator: so few logs already share syncs of the volume. */
-MUST_USE enum err redo_logs_sharing(struct disk *disk, const char *folder,
-                                    size_t logs_min, struct why *why);
 
 /* What redo_logs() would do, for commands that change no file. */
 struct redo;
@@ -38,6 +40,8 @@ int64_t redo_end_of(const struct redo *redo, struct str name);
 /* A folder that ends below this offset is older than the write-ahead log.
  * INT64_MAX: its leader epochs show that. -1: unknown. */
 int64_t redo_start_of(const struct redo *redo, struct str name);
+/* The logs that could not take their appends. Borrowed. */
+const struct gaps *redo_gaps(const struct redo *redo);
 typedef void (*redo_batches_cb)(void *arg, struct str batches);
 /* Gives the batches that a replay would write to that log, in order. Reads the
  * files again. Errors: as redo_preview(). */

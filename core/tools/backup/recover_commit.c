@@ -154,7 +154,14 @@ enum err recover_commit(struct recovery *r, struct why *why)
     enum err err = ERR_NONE;
 
     if (r->source != RECOVER_FROM_EARLIER) {
-        err = redo_logs(disk_real(), recover_path(r, "log"), why);
+        struct gaps gaps;
+        int64_t appends;
+
+        /* recover_list_copies() has judged the gaps. */
+        err = redo_logs(disk_real(), recover_path(r, "log"),
+                        (struct redo_options){.skips_gaps = true}, &appends,
+                        &gaps, why);
+        gaps_fini(&gaps);
         if (!err && r->key.id != 0 && r->key.id == r->state.auth->seal_id) {
             err = seal_key_write(disk_real(), r->options.folder, &r->key, why);
         }

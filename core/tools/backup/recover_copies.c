@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "cluster/controller/disk_record_core.h"
+#include "cluster/controller/replay_core.h"
 #include "storage/offline/extent.h"
 #include "storage/files/small_files.h"
 #include "storage/offline/redo.h"
@@ -107,6 +108,32 @@ static bool listing_misses_run(struct recovery *recovery)
     return misses;
 }
 
+/* No other replica survives a recovery. A short segment takes its appends, and
+ * the report names its folder as older. */
+static enum err listing_check_gaps(const struct listing *listing)
+{
+    const struct recovery *recovery = listing->recovery;
+    const struct gaps *gaps = redo_gaps(listing->redo);
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < gaps->count; i++) {
+        const struct gap *gap = &gaps->items[i];
+
+        if (gap->kind != GAP_SHORT &&
+            (recovery->source == RECOVER_FROM_FOLDERS ||
+             replay_judge(&recovery->state, recovery->node_id, gap) !=
+                 REPLAY_OBSOLETE)) {
+            gap_trace(gap);
+            err = why_set(listing->why, ERR_DAMAGED,
+                          "nothing was changed: the write-ahead log has "
+                          "acknowledged records for the unavailable folders "
+                          "above. Follow the remedy for each folder, and run "
+                          "this command again");
+        }
+    }
+    return err;
+}
+
 enum err recover_list_copies(struct recovery *recovery,
                              struct recover_input *input, struct why *why)
 {
@@ -124,6 +151,7 @@ enum err recover_list_copies(struct recovery *recovery,
     listing.copies = arena_array(&recovery->arena, listing.capacity,
                                  sizeof(*listing.copies));
     err = redo_preview(disk, listing.folder, &listing.redo, why);
+    err = err ? err : listing_check_gaps(&listing);
     err =
         err ? err : disk_list(disk, listing.folder, listing_add, &listing, why);
     redo_free(listing.redo);

@@ -29,6 +29,8 @@ struct log_verb {
     int64_t shown_ms;   /* when progress was last told */
     bool shown;
     struct redo *redo; /* read at the first partition */
+    char *parent;      /* of the partitions; the preview borrows it */
+    size_t gap_count;  /* among the problems */
     enum err redo_err;
     struct why redo_why;
 };
@@ -311,16 +313,48 @@ static int64_t log_verb_replay_end(void *arg, const char *folder,
     struct str name = str_of(slash == NULL ? folder : slash + 1);
 
     if (verb->redo == NULL) {
-        char *parent = slash == NULL
-                           ? mem_dupz(".")
-                           : mem_dup(folder, (size_t)(slash + 1 - folder));
+        verb->parent =
+            slash == NULL
+                ? mem_dupz(".")
+                : mem_dup(folder, MAX((size_t)(slash - folder), (size_t)1));
 
-        verb->redo_err =
-            redo_preview(disk_real(), parent, &verb->redo, &verb->redo_why);
-        mem_free(parent);
+        verb->redo_err = redo_preview(disk_real(), verb->parent, &verb->redo,
+                                      &verb->redo_why);
     }
     *start = redo_start_of(verb->redo, name);
     return redo_end_of(verb->redo, name);
+}
+
+/* Reports the folders that cannot take their appends; the walk has reported
+ * short segments. It reads the write-ahead log again first, because a running
+ * broker may have removed a partition meanwhile. */
+static void log_verb_gaps(struct log_verb *verb, const char *path)
+{
+    char *inner = mem_printf("%s/log", path);
+    const char *folder = disk_exists(disk_real(), inner) ? inner : path;
+    struct redo *redo = NULL;
+
+    if ((verb->redo == NULL || redo_gaps(verb->redo)->count > 0) &&
+        !redo_preview(disk_real(), folder, &redo, NULL)) {
+        for (size_t i = 0; i < redo_gaps(redo)->count; i++) {
+            const struct gap *gap = &redo_gaps(redo)->items[i];
+            struct dump_event event = {.kind = DUMP_PROBLEM,
+                                       .partition = gap->name,
+                                       .offset = -1,
+                                       .text =
+                                           arena_printf(&verb->arena, "%s. %s",
+                                                        gap->cause, gap->remedy)
+                                               .ptr};
+
+            if (gap->kind != GAP_SHORT) {
+                log_verb_show(verb, &event);
+                verb->counts.problems++;
+                verb->gap_count++;
+            }
+        }
+    }
+    redo_free(redo);
+    mem_free(inner);
 }
 
 static struct str log_verb_count(struct log_verb *verb, uint64_t count,
@@ -336,12 +370,12 @@ static struct str log_verb_count(struct log_verb *verb, uint64_t count,
 /* On stderr, so that the summary stays the last line of the output. */
 static void log_verb_remedy(const struct log_verb *verb)
 {
-    if (verb->json || verb->counts.problems == 0) {
+    if (verb->json || verb->counts.problems == verb->gap_count) {
         return;
     }
     fflush(stdout);
     fputs(
-        verb->counts.losses > 0
+        verb->counts.losses + verb->gap_count > 0
             ? "Keep the files. A running broker fetches lost offsets from the "
               "other copies:\n`tidemark cluster verify` starts that now, and "
               "`tidemark cluster status` shows it.\nWithout another copy, stop "
@@ -393,7 +427,9 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
                                &verb.counts, &cli.why);
 
     log_verb_progress(&verb, true);
+    log_verb_gaps(&verb, args->operands[0]);
     redo_free(verb.redo);
+    mem_free(verb.parent);
     if (!err && verb.redo_err == ERR_DAMAGED) {
         err = ERR_DAMAGED;
         cli.why = verb.redo_why;

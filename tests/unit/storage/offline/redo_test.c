@@ -8,7 +8,7 @@
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
 #include "storage/log/log.h"
-#include "storage/offline/redo.h"
+#include "lib/replay.h"
 #include "io/loop/open_files.h"
 #include "storage/wal/wal.h"
 #include "storage/wal/wal_files.h"
@@ -67,7 +67,7 @@ static void start(void)
     options.limits.overlaps_min = 0;
     options.limits.grow_bytes = 100;
     options.limits.idle_ms = 5000;
-    assert_int_equal(redo_logs(w.disk, "/log", NULL), ERR_NONE);
+    assert_int_equal(replay_all(w.disk, "/log", NULL), ERR_NONE);
     w.wal = wal_open(&options);
     for (int i = 0; i < LOGS; i++) {
         open_log(i);
@@ -188,7 +188,7 @@ static void replay_with_fault(struct fault *fault, void *arg)
     assert_int_equal(wal_appends(), 3);
     lose_power();
     fault->inner = w.disk;
-    err = redo_logs(&fault->disk, "/log", NULL);
+    err = replay_all(&fault->disk, "/log", NULL);
     assert_true(!err || fault->failed > 0);
     simdisk_crash_losing_all(w.sim);
     assert_true(err || !find_file(".wal"));
@@ -221,6 +221,23 @@ static void a_damaged_record_is_reported_and_the_rest_replayed(void **state)
     assert_false(find_file(".wal"));
 }
 
+static void skip_gaps(void)
+{
+    must(!replay_with(w.disk, "/log", (struct redo_options){.skips_gaps = true},
+                      NULL));
+    assert_true(find_file(".wal.cut"));
+}
+
+static void a_segment_that_retention_deleted_is_not_a_gap(void **state)
+{
+    append(0);
+    lose_power();
+    must(!disk_rename(w.disk, "/log/t-0/00000000000000000000.log",
+                      "/log/t-0/00000000000000000002.log", NULL));
+    assert_int_equal(replay_all(w.disk, "/log", NULL), ERR_NONE);
+    start();
+}
+
 static void a_replay_does_not_create_a_deleted_segment(void **state)
 {
     const char *segment = "/log/t-0/00000000000000000000.log";
@@ -228,7 +245,9 @@ static void a_replay_does_not_create_a_deleted_segment(void **state)
     append(0);
     lose_power();
     must(!disk_remove(w.disk, segment, NULL));
-    assert_int_equal(redo_logs(w.disk, "/log", NULL), ERR_NONE);
+    assert_int_equal(replay_all(w.disk, "/log", NULL), ERR_DAMAGED);
+    assert_true(find_file(".wal"));
+    skip_gaps();
     assert_false(disk_exists(w.disk, segment));
     start();
     expect_log(0, 2, 0);
@@ -241,6 +260,7 @@ static void appends_without_their_segment_commit_nothing(void **state)
     append(0);
     lose_power();
     must(!disk_remove(w.disk, "/log/t-0/00000000000000000000.log", NULL));
+    skip_gaps();
     start();
     assert_true(w.partitions[0].report.visible_end < 2);
 }
@@ -257,7 +277,7 @@ static void a_deleted_file_fails_the_replay_until_its_mark_goes(void **state)
     assert_int_equal(redo_preview(w.disk, "/log", &preview, NULL), ERR_DAMAGED);
     redo_free(preview);
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(redo_logs(w.disk, "/log", &why), ERR_DAMAGED);
+        assert_int_equal(replay_all(w.disk, "/log", &why), ERR_DAMAGED);
         assert_non_null(strstr(why.text, "rm /log/*.expected"));
     }
     assert_true(find_file(".expected"));
@@ -415,7 +435,7 @@ static void a_removed_file_does_not_undo_a_later_truncation(void **state)
     ops = *fault.disk.ops;
     ops.sync_folder = refuse_folder_sync;
     fault.disk.ops = &ops;
-    assert_int_equal(redo_logs(&fault.disk, "/log", NULL), ERR_DISK);
+    assert_int_equal(replay_all(&fault.disk, "/log", NULL), ERR_DISK);
     assert_false(find_file(".wal"));
     start();
     simenv_run(w.simenv, do_truncate, &w.partitions[0]);
@@ -472,6 +492,7 @@ int main(void)
         cmocka_unit_test(no_failing_call_of_a_replay_loses_a_record),
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
+        TEST(a_segment_that_retention_deleted_is_not_a_gap),
         TEST(appends_without_their_segment_commit_nothing),
         TEST(a_deleted_file_fails_the_replay_until_its_mark_goes),
         TEST(no_order_of_names_leaves_a_mark_without_its_file),

@@ -7,7 +7,7 @@
 #include "lib/fixture.h"
 #include "lib/simdisk.h"
 #include "storage/log/log.h"
-#include "storage/offline/redo.h"
+#include "lib/replay.h"
 #include "storage/wal/wal.h"
 
 enum { LOOPS = 2, LOGS = 3, ROUNDS = 300, CUT_EACH = 7, BYTES_MAX = 200 };
@@ -168,7 +168,7 @@ static void truncations_race_with_syncs_and_checkpoints(void **state)
         UNTIL(shares[loop].is_closed);
     }
     simdisk_crash_losing_all(sim);
-    assert_int_equal(redo_logs(simdisk_disk(sim), "/", NULL), ERR_NONE);
+    assert_int_equal(replay_all(simdisk_disk(sim), "/", NULL), ERR_NONE);
     for (int i = 0; i < LOOPS * LOGS; i++) {
         struct partition *p = &shares[i / LOGS].partitions[i % LOGS];
 
