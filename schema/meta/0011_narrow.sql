@@ -51,6 +51,8 @@ create table offset_progress (
     patience_ms integer,
     generation integer not null,
     is_reset integer not null,
+    cut_from integer,
+    must_rejoin integer not null,
     primary key (group_id, topic, partition)
 ) without rowid;
 

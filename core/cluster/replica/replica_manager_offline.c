@@ -293,6 +293,7 @@ static void rescue_relay(struct replica_manager *manager,
     struct writer writer;
 
     *c = (struct command_elect_leaders){
+        .at_ms = env_wall_ms(manager->env),
         .partitions =
             arena_array(&arena, RESCUE_PARTITIONS_MAX, sizeof(*c->partitions))};
     for (int32_t i = 0; i < orphans->partitions_count; i++) {
@@ -301,11 +302,14 @@ static void rescue_relay(struct replica_manager *manager,
 
         if (leader >= 0 && c->partitions_count < RESCUE_PARTITIONS_MAX) {
             c->partitions[c->partitions_count++] =
-                (struct command_elect_leaders_partition){.topic_id =
-                                                             orphan->topic_id,
-                                                         .index = orphan->index,
-                                                         .broker_id = leader,
-                                                         .is_unclean = true};
+                (struct command_elect_leaders_partition){
+                    .topic_id = orphan->topic_id,
+                    .index = orphan->index,
+                    .broker_id = leader,
+                    .is_unclean = true,
+                    .has_end = true,
+                    .end = orphan->seen_copies > 0 ? orphan->best_end : 0,
+                    .last_epoch = orphan->best_epoch};
         }
     }
     if (next >= 0) {

@@ -169,6 +169,10 @@ void coordinator_mixed_heartbeat(struct hosted *hosted,
 void coordinator_mixed_leave(struct hosted *hosted,
                              struct coordinator_leave *leave);
 
+/* eviction.c */
+/* Removes the members that took their positions before a cut. */
+void eviction_run(struct coordinator *coordinator);
+
 /* group_refresh.c */
 /* Sets coordinator->context, and follows the metadata through its watch. */
 void group_refresh_init(struct coordinator *coordinator);

@@ -25,6 +25,7 @@ static void tenure_begin(struct coordinator *coordinator, int32_t term)
                            &(struct group_effects){0});
         }
     }
+    eviction_run(coordinator);
 }
 
 void tenure_abandon_groups(struct coordinator *coordinator, enum err err)

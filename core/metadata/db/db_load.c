@@ -568,17 +568,23 @@ static enum err db_load_progress(struct db_loader *loader, sqlite3_stmt *row)
     struct offset_place place = {.group_id = db_text(row, 0),
                                  .partition = db_i32(row, 2)};
     struct offset *offset;
+    struct offset value;
 
     place.topic_id = topic != NULL ? topic->id : (struct uuid){{0}};
     offset = offsets_find_writable(&loader->state->offsets, &place);
     if (offset == NULL) {
         return db_damaged(loader, "offset_progress", place.group_id);
     }
-    offset->progress = (struct offset_progress){
+    value = *offset;
+    value.progress = (struct offset_progress){
         .unchanged_since_ms = sqlite3_column_int64(row, 3),
         .patience_ms = db_i32(row, 4),
         .generation = db_i32(row, 5),
-        .is_reset = db_i32(row, 6) != 0};
+        .is_reset = db_i32(row, 6) != 0,
+        .cut_from = sqlite3_column_int64(row, 7),
+        .must_rejoin = db_i32(row, 8) != 0};
+    (void)offsets_put(&loader->state->offsets, &place, &value,
+                      offset_metadata(offset), NULL);
     return ERR_NONE;
 }
 

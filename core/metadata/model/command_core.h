@@ -41,7 +41,8 @@
     COMMAND(17, CORRECT_GROUPS, correct_groups, 5, 0, false)                   \
     COMMAND(18, CHANGE_BROKER, change_broker, 6, 0, true)                      \
     COMMAND(19, ALTER_ISR, alter_isr, 6, level >= 8 ? 1 : 0, true)             \
-    COMMAND(20, ELECT_LEADERS, elect_leaders, 6, level >= 8 ? 1 : 0, true)     \
+    COMMAND(20, ELECT_LEADERS, elect_leaders, 6, level >= 11 ? 2 : level >= 8, \
+            true)                                                              \
     COMMAND(21, REASSIGN, reassign, 6, level >= 8, true)                       \
     COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \

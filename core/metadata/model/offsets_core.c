@@ -24,6 +24,11 @@ static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
     fingerprint_int(&h, offset->committed_at_ms);
     /* The table has NULL for every negative time. */
     fingerprint_int(&h, MAX(offset->expire_at_ms, (int64_t)-1));
+    if (offset->progress.cut_from > 0) {
+        fingerprint_int(&h, offset->progress.cut_from);
+        fingerprint_int(&h, offset->progress.generation);
+        fingerprint_int(&h, offset->progress.must_rejoin);
+    }
     return h;
 }
 
@@ -49,6 +54,8 @@ static void offset_set_progress(const struct offset_place *place,
         rows_i64(rows, progress.patience_ms);
         rows_i64(rows, progress.generation);
         rows_i64(rows, progress.is_reset);
+        rows_i64(rows, progress.cut_from);
+        rows_i64(rows, progress.must_rejoin);
     }
 }
 
@@ -63,9 +70,9 @@ static void offset_delete(struct offsets *offsets,
 
         stored_queue_delete(&edit);
     }
-    offset_set_progress(place, offset, (struct offset_progress){0}, rows);
     offsets->digest -=
         offset_fingerprint(place->group_id, place->topic_id, offset);
+    offset_set_progress(place, offset, (struct offset_progress){0}, rows);
     offsets->count--;
     mem_free(offset->metadata);
     rows_add(rows, ROW_OFFSET_DELETE);
@@ -340,12 +347,12 @@ struct offset *offsets_put(struct offsets *offsets,
     offset->expire_at_ms = value->expire_at_ms;
     offset->pace = value->pace;
     offset->chosen_offset = MAX(offset->chosen_offset, value->chosen_offset);
-    offsets->digest +=
-        offset_fingerprint(place->group_id, place->topic_id, offset);
     if (rows != NULL) {
         offset_row_put(place, offset, rows);
     }
     offset_set_progress(place, offset, value->progress, rows);
+    offsets->digest +=
+        offset_fingerprint(place->group_id, place->topic_id, offset);
     return offset;
 }
 

@@ -47,6 +47,7 @@ enum {
     STATE_SCHEMA_OF_NARROW = 11,
     STATE_SCHEMA_OF_PROGRESS = 11, /* of offsets */
     STATE_SCHEMA_OF_ALERTS = 11,
+    STATE_SCHEMA_OF_CUTS = 11,
     STATE_SCHEMA_OF_BARRIERS = 11,   /* keep_order and active_partitions */
     STATE_SCHEMA_OF_GROWTH = 11,     /* groups get offsets in new partitions */
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
@@ -141,6 +142,7 @@ struct state_result {
     struct command_change_queues queues;
     int32_t queues_leader;
     bool queues_reset; /* or deleted */
+    bool groups_cut;   /* see cuts_has_old_members() */
     bool auth_changed;
     bool defaults_changed;
     bool plugins_changed;

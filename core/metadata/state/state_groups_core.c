@@ -3,6 +3,7 @@
 #include "metadata/state/state_private.h"
 
 #include "metadata/model/mirror_core.h"
+#include "metadata/state/cuts_core.h"
 #include "wire/consumer_protocol.h"
 
 bool state_is_coordinator(const struct state *state, struct str group_id,
@@ -134,6 +135,10 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
             state, topic,
             offsets_find(offsets, c->group_id, topic->id, p->index))) {
         return ERR_POLICY_VIOLATION; /* the group keeps its own offset */
+    }
+    if (!is_copied && !commit->is_reset &&
+        cuts_is_stale(state, &place, &value)) {
+        return ERR_NONE; /* an error would stop many consumers */
     }
     if (commit->correcting.rows != NULL) {
         correcting_note(&commit->correcting, topic, p->index,

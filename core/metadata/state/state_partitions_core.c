@@ -2,6 +2,7 @@
  * alter_isr, mark_damage, raise_start, elect_leaders and reassign.
  * election_core.c has their rules. */
 #include "metadata/model/mirror_core.h"
+#include "metadata/state/cuts_core.h"
 #include "metadata/state/draft_core.h"
 
 /* One such command while it is applied. */
@@ -159,6 +160,10 @@ enum err state_elect_leaders(struct state_step *step,
                              const struct command_elect_leaders *c)
 {
     struct batch batch = batch_begin(step, c->partitions_count);
+    struct arena *arena = &step->state->arena;
+    struct cut *cuts =
+        arena_array(arena, (size_t)c->partitions_count, sizeof(*cuts));
+    size_t count = 0;
 
     for (int32_t i = 0; i < c->partitions_count; i++) {
         const struct command_elect_leaders_partition *p = &c->partitions[i];
@@ -169,12 +174,16 @@ enum err state_elect_leaders(struct state_step *step,
         } else {
             struct election e = draft_election(draft, p->index);
 
+            cuts[count] = cuts_of_election(e.partition, p);
             batch.outcomes[i].err =
                 p->is_forced ? election_force(&e, p->broker_id)
                              : election_elect(&e, p->broker_id, p->is_unclean);
+            count += p->has_end && batch.outcomes[i].err == ERR_NONE;
         }
     }
     batch_end(&batch);
+    cuts_apply(step, cuts_find(step->state, cuts, count, arena),
+               STR_LIT("elect"), c->at_ms);
     return ERR_NONE;
 }
 

@@ -174,7 +174,10 @@ enum err state_change_transactions(struct state_step *step,
 /* An offset was committed, reset or deleted. That wins over the offsets that
  * open transactions have stored for this place. */
 void state_supersede(struct state_step *step, const struct offset_place *place);
-/* The same for a deleted group. False: it has no pending offsets. */
+/* Lowers the offset that this transaction has pending there. */
+void state_lower_pending(struct state_step *step, struct str transaction,
+                         const struct offset_place *place, int64_t to);
+/* state_supersede() for a deleted group. False: it has no pending offsets. */
 bool state_supersede_group(struct state_step *step, struct str group_id);
 
 /* state_deletions_core.c */

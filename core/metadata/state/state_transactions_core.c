@@ -1,5 +1,6 @@
 /* state_transactions_core.c - the steps of transactions, and their rows. A part
  * of state_core.c. */
+#include "metadata/state/cuts_core.h"
 #include "metadata/state/state_checkpoints_core.h"
 #include "metadata/state/state_private.h"
 
@@ -74,6 +75,24 @@ static void state_supersede_until(struct state_step *step,
 void state_supersede(struct state_step *step, const struct offset_place *place)
 {
     state_supersede_until(step, place, NULL);
+}
+
+void state_lower_pending(struct state_step *step, struct str transaction,
+                         const struct offset_place *place, int64_t to)
+{
+    struct transactions *all = &step->state->transactions;
+    struct transaction *owner = transactions_find(all, transaction);
+    struct txn_offset lowered = *transactions_find_own_offset(
+        all, owner, place->group_id,
+        (struct txn_partition){place->topic_id, place->partition});
+
+    lowered.offset = to;
+    lowered.leader_epoch = -1;
+    if (str_is_null(pipeline_of_group(place->group_id))) {
+        lowered.metadata = STR_LIT("");
+    }
+    state_txn_offset_row(transactions_put_offset(all, owner, &lowered),
+                         place->topic_name, step->rows);
 }
 
 bool state_supersede_group(struct state_step *step, struct str group_id)
@@ -169,6 +188,10 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .topic_id = topic->id,
                                   .topic_name = topic->name,
                                   .partition = offset->partition.index};
+    if (cuts_is_stale(step->state, &place, &value)) {
+        (void)state_commit_checkpoint(step->state, offset, step->rows);
+        return;
+    }
     state_losses_follow_commit(step, &place, offset);
     value.pace = state_pace(step->state, &place, &value);
     value.progress = state_progress(step->state, &place, &value);

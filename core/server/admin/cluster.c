@@ -7,8 +7,10 @@
 #include "base/trace.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/membership.h"
+#include "cluster/replica/replicas.h"
 #include "cluster/rpc/mesh.h"
 #include "config/settings/settings.h"
+#include "metadata/state/cuts_core.h"
 
 static void cluster_write_member(struct admin_call *call,
                                  const struct controller_member *member)
@@ -258,6 +260,74 @@ static void cluster_move(struct admin_call *call)
     cluster_propose(c);
 }
 
+/* Describes this broker's log for its election. A copy that is in sync with a
+ * working leader still grows, and lacks nothing of that leader's history. */
+static void cluster_measure_log(struct replica *replica,
+                                const struct topic_partition *is,
+                                struct command_elect_leaders_partition *p)
+{
+    struct log *log = replica_log(replica);
+    bool grows = broker_ids_have(is->isr, is->isr_count, p->broker_id) &&
+                 !replica_is_unconfirmed(replica);
+
+    p->end = grows ? INT64_MAX : log_end_offset(log);
+    p->first_epoch = log_epoch_of(log, is->conflict_from);
+    p->last_epoch = grows ? INT32_MAX : log_epoch_of(log, p->end - 1);
+}
+
+static void cluster_cut(struct admin_call *call)
+{
+    const struct state *state = controller_state(call->options->controller);
+    struct command_elect_leaders_partition p = {
+        .broker_id = controller_node_id(call->options->controller)};
+    struct why why;
+    struct members members = admin_members(call, &why);
+    struct cut_positions found;
+    const struct topic *topic;
+    struct replica *replica;
+    struct cut cut;
+
+    cluster_read_partition(&members, &p.topic_id, &p.index);
+    if (members.err) {
+        admin_fail(call, "%s", why.text);
+        return;
+    }
+    topic = topics_find_id(&state->topics, p.topic_id);
+    replica = replicas_find(call->options->replicas, p.topic_id, p.index);
+    if (topic == NULL || p.index >= topic->partitions_count ||
+        replica == NULL) {
+        admin_fail(call,
+                   "broker %d has not opened that partition: try again, or see "
+                   "`tidemark cluster status`",
+                   p.broker_id);
+        return;
+    }
+    cluster_measure_log(replica, &topic->partitions[p.index], &p);
+    ADMIN_ROW(call, JSON_NUMBER("end", p.end),
+              JSON_NUMBER("first_epoch", p.first_epoch),
+              JSON_NUMBER("last_epoch", p.last_epoch));
+    cut = cuts_of_election(&topic->partitions[p.index], &p);
+    found = cuts_find(state, &cut, 1, &call->arena);
+    for (size_t i = 0; i < found.count; i++) {
+        const struct cut_position *it = &found.items[i];
+
+        ADMIN_ROW(call, JSON_BYTES("group", it->place.group_id),
+                  JSON_TEXT("topic", it->place.topic_name),
+                  JSON_WORD("reader", cuts_reader_name(it->reader)),
+                  JSON_NUMBER("from", it->from), JSON_NUMBER("to", it->to));
+    }
+    admin_done(call);
+}
+
+static void cluster_read_end(struct members *one,
+                             struct command_elect_leaders_partition *p)
+{
+    p->has_end = true;
+    p->end = members_number(one, "end", 0, INT64_MAX);
+    p->first_epoch = (int32_t)members_number(one, "first_epoch", -1, INT32_MAX);
+    p->last_epoch = (int32_t)members_number(one, "last_epoch", -1, INT32_MAX);
+}
+
 static void cluster_elect(struct admin_call *call)
 {
     struct cluster_change *c = cluster_begin(call, COMMAND_ELECT_LEADERS);
@@ -279,8 +349,12 @@ static void cluster_elect(struct admin_call *call)
         p->broker_id = (int32_t)members_number(&one, "leader", 0, INT32_MAX);
         p->is_unclean = is_unclean || is_forced;
         p->is_forced = is_forced;
+        if (p->is_unclean && members_find(&one, "end") != NULL) {
+            cluster_read_end(&one, p);
+        }
         members_leave(&c->members, &one);
     }
+    out->at_ms = env_wall_ms(loop_env(loop_current()));
     cluster_propose(c);
 }
 
@@ -306,8 +380,13 @@ const struct admin_verb admin_cluster_verbs[] = {
     {"cluster.elect",
      "Elects for \"partitions\": [{\"topic_id\",\"partition\",\"leader\"}]; "
      "\"unclean\":true may lose records, and \"forced\":true also replaces a "
-     "leader. Lists the refused entries.",
+     "leader. An entry with the first row of cluster.cut also lowers the "
+     "positions of readers. Lists the refused entries.",
      cluster_elect, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"cluster.cut",
+     "Tells where this broker's copy of \"topic_id\" and \"partition\" ends, "
+     "then lists the positions that its election would lower.",
+     cluster_cut, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.accept_loss",
      "On the leader of \"topic\" and \"partition\": gives up the lost offsets "
      "from \"first_offset\" to \"last_offset\"; with \"force\":true also if a "

@@ -491,89 +491,29 @@ rewrite_find_fate(const struct rewrite *r, const struct topic *topic,
                    sizeof(key), rewrite_compare_fates);
 }
 
-static void rewrite_list_offsets(struct rewrite *r, struct str group_id,
-                                 const struct offsets_topic *offsets)
+/* An offline partition is cut when an operator elects its leader. */
+static void rewrite_offsets(struct rewrite *r)
 {
     struct recover_report *report = r->report;
-    const struct topic *topic =
-        topics_find_id(&r->state->topics, offsets->topic_id);
+    struct state_result result = {.index = r->state->index};
+    struct state_step step = {
+        .state = r->state, .rows = r->rows, .result = &result};
+    struct cut *cuts =
+        arena_array(r->arena, report->partitions_count, sizeof(*cuts));
+    size_t count = 0;
 
-    for (int32_t i = 0; i < offsets->count; i++) {
-        const struct offset *offset = &offsets->items[i];
-        const struct recover_partition *p = rewrite_find_fate(
-            r, topics_resolve(&r->state->topics, topic), offset->partition);
+    for (size_t i = 0; i < report->partitions_count; i++) {
+        const struct recover_partition *p = &report->partitions[i];
 
-        if (p != NULL && p->fate != RECOVER_OFFLINE &&
-            offset->offset > MAX(p->end, 0)) {
-            report->offsets[report->offsets_count++] = (struct recover_offset){
-                .group_id = arena_str(r->arena, group_id),
-                .topic = arena_str(r->arena, topic->name),
-                .partition = p->index,
-                .from = offset->offset,
-                .to = MAX(p->end, 0)};
+        if (p->fate != RECOVER_OFFLINE) {
+            cuts[count++] =
+                cuts_at(topics_find(&r->state->topics, p->topic)->id, p->index,
+                        MAX(p->end, 0));
         }
     }
-}
-
-static int rewrite_compare_offsets(const void *a, const void *b)
-{
-    const struct recover_offset *left = a;
-    const struct recover_offset *right = b;
-    int order = str_cmp(left->group_id, right->group_id);
-
-    if (order == 0) {
-        order = str_cmp(left->topic, right->topic);
-    }
-    return order != 0 ? order : left->partition - right->partition;
-}
-
-static enum err rewrite_lower_offset(struct rewrite *r,
-                                     const struct recover_offset *offset)
-{
-    struct command_correct_groups_partition partition = {
-        .index = offset->partition,
-        .committed = offset->from,
-        .offset = offset->to};
-    struct command_correct_groups_topic topic = {
-        .topic_id = topics_find(&r->state->topics, offset->topic)->id,
-        .partitions = &partition,
-        .partitions_count = 1};
-    struct command_correct_groups_group group = {.group_id = offset->group_id,
-                                                 .coordinator_epoch = -1,
-                                                 .topics = &topic,
-                                                 .topics_count = 1};
-
-    return rewrite_apply(
-        r, &(struct command){.type = COMMAND_CORRECT_GROUPS,
-                             .correct_groups = {.kind = STR_LIT("reset"),
-                                                .groups = &group,
-                                                .groups_count = 1,
-                                                .at_ms = r->input->now_ms,
-                                                .source = STR_LIT("recover")}});
-}
-
-static enum err rewrite_offsets(struct rewrite *r)
-{
-    struct recover_report *report = r->report;
-    const struct offsets *offsets = &r->state->offsets;
-    const struct offsets_group *group;
-    enum err err = ERR_NONE;
-
-    report->offsets = arena_array(r->arena, (size_t)offsets_count(offsets),
-                                  sizeof(*report->offsets));
-    for (size_t at = 0; offsets_next(offsets, &at, &group);) {
-        for (int32_t i = 0; i < group->count; i++) {
-            rewrite_list_offsets(
-                r, str_sub(group->group_id, group->group_id_bytes),
-                &group->topics[i]);
-        }
-    }
-    qsort(report->offsets, report->offsets_count, sizeof(*report->offsets),
-          rewrite_compare_offsets);
-    for (size_t i = 0; !err && i < report->offsets_count; i++) {
-        err = rewrite_lower_offset(r, &report->offsets[i]);
-    }
-    return err;
+    report->lowered = cuts_find(r->state, cuts, count, r->arena);
+    cuts_apply(&step, report->lowered, STR_LIT("recover"), r->input->now_ms);
+    state_result_fini(&result);
 }
 
 /* --- transactions --- */
@@ -756,7 +696,9 @@ enum err recover_core_apply(struct state *state,
     err = err ? err : rewrite_holds(&r);
     err = err ? err : rewrite_barriers(&r);
     err = err ? err : rewrite_transactions(&r);
-    err = err ? err : rewrite_offsets(&r);
+    if (!err) {
+        rewrite_offsets(&r);
+    }
     err = err ? err : rewrite_producer_ids(&r);
     err = err ? err : rewrite_schema_ids(&r);
     state_store_digest(state, rows);

@@ -10,7 +10,7 @@
 #ifndef BACKUP_RECOVER_CORE_H
 #define BACKUP_RECOVER_CORE_H
 
-#include "metadata/state/state_core.h"
+#include "metadata/state/cuts_core.h"
 
 /* The folder of a partition. */
 struct recover_copy {
@@ -56,22 +56,12 @@ struct recover_partition {
     int32_t others_count;
 };
 
-/* A group's offset that was beyond the end of its partition. */
-struct recover_offset {
-    struct str group_id;
-    struct str topic;
-    int32_t partition;
-    int64_t from;
-    int64_t to;
-};
-
 struct recover_report {
     char old_cluster_id[CLUSTER_ID_BYTES + 1]; /* "": unknown */
     char cluster_id[CLUSTER_ID_BYTES + 1];
     struct recover_partition *partitions; /* sorted; without journals */
     size_t partitions_count;
-    struct recover_offset *offsets; /* sorted */
-    size_t offsets_count;
+    struct cut_positions lowered;
     struct str *adopted; /* topics that were rebuilt from their folders */
     size_t adopted_count;
 };

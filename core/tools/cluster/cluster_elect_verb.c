@@ -1,8 +1,10 @@
 /* cluster_elect_verb.c - cluster elect: an operator names a partition's leader.
  *
  * This is the only way to a leader that may lack acknowledged records. */
+#include "base/array.h"
 #include "tools/cli/print.h"
 #include "tools/client/ask.h"
+#include "tools/cluster/cluster_cuts.h"
 #include "tools/cluster/cluster_pipeline_loss.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
@@ -130,18 +132,103 @@ static void elect_explain(const struct cluster_verb *job,
     }
 }
 
+/* What the election means, as the chosen broker sees it. */
+struct elect_plan {
+    struct arena *arena;
+    bool is_forced;
+    struct command_elect_leaders_partition log;
+    struct cut_positions lowered;
+};
+
+static void elect_take_cut(void *arg, const struct jsontree *row,
+                           struct str line)
+{
+    struct elect_plan *plan = arg;
+    struct cut_position it = {
+        .place = {.group_id = jsontree_bytes(row, "group", plan->arena),
+                  .topic_name = jsontree_bytes(row, "topic", plan->arena),
+                  .partition = plan->log.index},
+        .from = jsontree_number(row, "from"),
+        .to = jsontree_number(row, "to")};
+
+    (void)line;
+    if (!plan->log.has_end) {
+        plan->log.has_end = true;
+        plan->log.end = jsontree_number(row, "end");
+        plan->log.first_epoch = (int32_t)jsontree_number(row, "first_epoch");
+        plan->log.last_epoch = (int32_t)jsontree_number(row, "last_epoch");
+        return;
+    }
+    while (it.reader < CUT_PENDING &&
+           !str_eq(jsontree_member(row, "reader")->text,
+                   str_of(cuts_reader_name(it.reader)))) {
+        it.reader++;
+    }
+    *ARRAY_PUSH_LEAN(plan->arena, plan->lowered.items, plan->lowered.count) =
+        it;
+}
+
+/* A dry run also works without the right to elect. */
+static enum err elect_make_plan(struct cluster_verb *job,
+                                const struct cluster_partition *p, int32_t id,
+                                struct elect_plan *plan)
+{
+    enum err err;
+
+    *plan =
+        (struct elect_plan){.arena = &job->view.arena, .log.index = p->index};
+    err = elect_must_force(job, p, id, &plan->is_forced);
+    if (err || (p->is->leader >= 0 && !plan->is_forced) ||
+        job->view.state.schema_version < STATE_SCHEMA_OF_CUTS) {
+        return err;
+    }
+    err = ask(job->view.folder,
+              JSON_PRINT(plan->arena, JSON_WORD("verb", "cluster.cut"),
+                         JSON_NUMBER("broker", id),
+                         JSON_UUID("topic_id", p->topic->id),
+                         JSON_NUMBER("partition", p->index)),
+              elect_take_cut, plan, &job->cli.why);
+    return err == ERR_DENIED ? ERR_NONE : err;
+}
+
+static void elect_explain_readers(const struct cluster_verb *job,
+                                  const struct cluster_partition *p,
+                                  const struct elect_plan *plan)
+{
+    cluster_pipeline_loss_warn(&job->view, p->topic->name);
+    cluster_cuts_print(plan->lowered, stderr);
+    if (job->view.state.schema_version < STATE_SCHEMA_OF_CUTS) {
+        fprintf(stderr,
+                "Below feature level %d, groups keep their offsets, and may "
+                "skip new records.\nBefore producers write again, lower the "
+                "offsets beyond the new end with\n`tidemark group reset`.\n",
+                STATE_SCHEMA_OF_CUTS);
+    } else if (plan->lowered.count > 0) {
+        fputs("First stop consumers that choose their own partitions, or use "
+              "Platformatic's\nclient. Other members of groups go back "
+              "automatically.\n",
+              stderr);
+    }
+}
+
 static enum err elect_send(struct cluster_verb *job,
                            const struct cluster_partition *p, int32_t id,
-                           bool is_forced)
+                           const struct elect_plan *plan)
 {
     struct cluster_batch batch = {
         .job = job,
-        .head = JSON_GROUP(JSON_WORD("verb", "cluster.elect"),
-                           JSON_BOOL("unclean", p->is->leader < 0),
-                           JSON_IF(is_forced, JSON_BOOL("forced", true)))};
+        .head =
+            JSON_GROUP(JSON_WORD("verb", "cluster.elect"),
+                       JSON_BOOL("unclean", p->is->leader < 0),
+                       JSON_IF(plan->is_forced, JSON_BOOL("forced", true)))};
     enum err err;
 
-    cluster_batch_add(&batch, p, JSON_NUMBER("leader", id));
+    cluster_batch_add(
+        &batch, p,
+        JSON_GROUP(JSON_NUMBER("leader", id),
+                   JSON_IF(plan->log.has_end, JSON_NUMBER("end", plan->log.end),
+                           JSON_NUMBER("first_epoch", plan->log.first_epoch),
+                           JSON_NUMBER("last_epoch", plan->log.last_epoch))));
     err = cluster_batch_end(&batch);
     if (!err && batch.refused > 0) {
         err = why_set(&job->cli.why, batch.refusal,
@@ -157,7 +244,7 @@ static enum err elect_run(struct cluster_verb *job, int64_t partition,
 {
     const char *topic = job->cli.args->operands[0];
     const struct cluster_partition *p;
-    bool is_forced = false;
+    struct elect_plan plan = {0};
     enum err err = cluster_view_read(&job->view, &job->cli.why);
 
     if (err) {
@@ -169,23 +256,27 @@ static enum err elect_run(struct cluster_verb *job, int64_t partition,
                                          &job->cli.why);
     }
     err = elect_check(job, p, id);
-    err = err ? err : elect_must_force(job, p, id, &is_forced);
-    if (!err && (p->is->leader != id || is_forced)) {
+    err = err ? err : elect_make_plan(job, p, id, &plan);
+    if (!err && (p->is->leader != id || plan.is_forced)) {
         elect_explain(job, p, id);
-        if (p->is->leader < 0 || is_forced) {
-            cluster_pipeline_loss_warn(&job->view, p->topic->name);
+        if (p->is->leader < 0 || plan.is_forced) {
+            elect_explain_readers(job, p, &plan);
         }
         if (!cluster_agree(&job->cli, "change the leader?")) {
+            if (job->is_json && cli_is_ok(&job->cli)) {
+                cluster_cuts_write(plan.lowered);
+            }
             return ERR_NONE;
         }
         /* The awaited broker may have returned during the question. */
-        err = elect_must_force(job, p, id, &is_forced);
-        err = err ? err : elect_send(job, p, id, is_forced);
+        err = elect_make_plan(job, p, id, &plan);
+        err = err ? err : elect_send(job, p, id, &plan);
     }
     if (!err && job->is_json) {
         JSON_ROW(stdout, JSON_WORD("topic", topic),
                  JSON_NUMBER("partition", p->index), JSON_NUMBER("leader", id),
-                 JSON_BOOL("unclean", p->is->leader < 0 || is_forced));
+                 JSON_BOOL("unclean", p->is->leader < 0 || plan.is_forced));
+        cluster_cuts_write(plan.lowered);
     } else if (!err) {
         printf("Broker %d leads %s-%d.\n", id, topic, p->index);
     }

@@ -2,6 +2,7 @@
  * makes a cluster of one stopped broker, with tools/backup/recover.h. */
 #include "tools/backup/recover.h"
 #include "tools/cli/print.h"
+#include "tools/cluster/cluster_cuts.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 #include "tools/client/exchange.h"
@@ -171,32 +172,16 @@ static void recover_print_partitions(struct telling *t)
     }
 }
 
-static void recover_print_offsets(struct telling *t)
+static void recover_print_offsets(const struct telling *t)
 {
-    const struct recover_report *report = &t->recovery->report;
-    struct print_table table = {
-        .arena = &t->arena,
-        .titles = {"GROUP", "TOPIC", "PARTITION", "COMMITTED", "LOWERED TO"},
-        .columns = 5};
+    struct cut_positions lowered = t->recovery->report.lowered;
 
-    for (size_t i = 0; i < report->offsets_count; i++) {
-        const struct recover_offset *o = &report->offsets[i];
-        struct str cells[] = {
-            o->group_id, o->topic, arena_printf(&t->arena, "%d", o->partition),
-            arena_printf(&t->arena, "%lld", (long long)o->from),
-            arena_printf(&t->arena, "%lld", (long long)o->to)};
-
-        if (t->is_json) {
-            JSON_ROW(stdout, JSON_WORD("kind", "offset"),
-                     JSON_BYTES("group", o->group_id),
-                     JSON_TEXT("topic", o->topic),
-                     JSON_NUMBER("partition", o->partition),
-                     JSON_NUMBER("from", o->from), JSON_NUMBER("to", o->to));
-        } else if (i < RECOVER_ROWS_SHOWN) {
-            print_table_add(&table, cells);
-        }
+    if (t->is_json) {
+        cluster_cuts_write(lowered);
+    } else if (lowered.count > 0) {
+        putchar('\n');
+        cluster_cuts_print(lowered, stdout);
     }
-    recover_print_table(&table, report->offsets_count);
 }
 
 /* Asks as a client does. Returns the controller that the peer names, if it

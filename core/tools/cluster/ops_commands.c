@@ -290,7 +290,8 @@ static const struct args_command ops_table[] = {
      .about = "Names the leader of a partition. If the partition is offline, "
               "all records that\n"
               "this broker lacks are lost for good. If it has two histories, "
-              "that of this\nbroker continues. Warns and asks first.",
+              "that of this\nbroker continues. Readers of lost records go "
+              "back. Lists them, and asks first.",
      .example = "tidemark cluster elect orders --partition 0 --broker 2",
      OPTIONS(cluster_elect_options),
      .run = cluster_verb_elect},

@@ -92,7 +92,8 @@ def test_it_says_what_is_lost_and_old_members_do_no_harm(cluster):
             for p in rows["partition"]] == [
         ("away", "offline", None), ("t", "behind", 3)]
     assert rows["offset"] == [
-        {"group": "g", "topic": "t", "partition": 0, "from": 5, "to": 3}]
+        {"group": "g", "topic": "t", "partition": 0, "from": 5, "to": 3,
+         "reader": "group", "records": 2}]
     cluster.start(one)
     assert committed(one) == [("t", 3)]
     assert cluster.produce("t", [b"new"]) == 3
