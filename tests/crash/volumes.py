@@ -22,9 +22,10 @@ RESERVE = BYTES // 20  # what the broker keeps free
 class Mounted:
     """A tmpfs, seen from outside through the process that keeps it."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, inodes=1 << 20):
+        options = f"size={BYTES},nr_inodes={inodes}"
         command = ["unshare", "-m", "sh", "-c",
-                   f"mount -t tmpfs -o size={BYTES} tidemark '{folder}' && "
+                   f"mount -t tmpfs -o {options} tidemark '{folder}' && "
                    "echo there && exec sleep infinity"]
         if not all(map(shutil.which, ("unshare", "nsenter"))):
             command = ["false"]

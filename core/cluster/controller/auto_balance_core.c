@@ -49,9 +49,9 @@ static bool auto_balance_is_copying(const struct brokers *brokers,
 }
 
 static struct mover auto_balance_survey(const struct state *state,
+                                        const struct brokers *brokers,
                                         int32_t joining, struct arena *arena)
 {
-    const struct brokers *brokers = state->brokers;
     struct mover mover = {
         .topics = &state->topics,
         .brokers = brokers,
@@ -191,7 +191,8 @@ static int32_t *auto_balance_copy(const int32_t *ids, int32_t count,
 bool auto_balance_plan_moves(const struct state *state, int32_t joining,
                              struct arena *arena, struct command *out)
 {
-    struct mover mover = auto_balance_survey(state, joining, arena);
+    struct mover mover =
+        auto_balance_survey(state, state->brokers, joining, arena);
     int32_t *target =
         arena_array(arena, (size_t)state->brokers->count, sizeof(*target));
     struct command_reassign c = {
@@ -221,6 +222,26 @@ bool auto_balance_plan_moves(const struct state *state, int32_t joining,
     }
     *out = (struct command){.type = COMMAND_REASSIGN, .reassign = c};
     return c.partitions_count > 0;
+}
+
+void auto_balance_foresee(const struct state *state,
+                          const struct brokers *brokers, struct arena *arena,
+                          auto_balance_each *each, void *arg)
+{
+    struct mover mover = auto_balance_survey(state, brokers, 0, arena);
+    int32_t *target =
+        arena_array(arena, (size_t)brokers->count, sizeof(*target));
+    const struct topic_partition *p;
+
+    for (struct walk walk = {0};
+         (p = auto_balance_next(state, &walk)) != NULL;) {
+        int32_t count =
+            p->leader < 0 ? 0
+                          : auto_balance_choose(&mover, walk.topic, p, target);
+
+        each(arg, walk.topic, walk.index, count > 0 ? target : p->replicas,
+             count > 0 ? count : topic_partition_target_count(p));
+    }
 }
 
 /* Whether the broker's copy of the partition or of its journal is damaged. */

@@ -21,6 +21,16 @@ enum {
 bool auto_balance_plan_moves(const struct state *state, int32_t joining,
                              struct arena *arena, struct command *out);
 
+typedef void auto_balance_each(void *arg, const struct topic *topic,
+                               int32_t index, const int32_t *replicas,
+                               int32_t count);
+
+/* Gives the replicas that each partition would have after all such moves, if
+ * the cluster had these brokers. */
+void auto_balance_foresee(const struct state *state,
+                          const struct brokers *brokers, struct arena *arena,
+                          auto_balance_each *each, void *arg);
+
 /* Plans elections for preferred replicas that are in sync and do not lead.
  * False if there are none. */
 bool auto_balance_plan_elections(const struct state *state, struct arena *arena,

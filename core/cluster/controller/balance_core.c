@@ -348,7 +348,6 @@ static void balance_sum_up(struct balance *balance)
 {
     balance->changed_count = 0;
     balance->copies = 0;
-    balance->bytes = 0;
     for (int32_t i = 0; i < balance->partitions_count; i++) {
         struct balance_partition *p = &balance->partitions[i];
 
@@ -361,7 +360,6 @@ static void balance_sum_up(struct balance *balance)
                                        p->target, p->replicas_count);
         balance->changed_count += p->is_changed;
         balance->copies += p->copies;
-        balance->bytes += p->copies * p->bytes;
     }
 }
 

@@ -13,7 +13,6 @@
 struct balance_partition {
     const int32_t *replicas; /* the preferred leader first */
     int32_t replicas_count;
-    int64_t bytes; /* for the sum below; 0: unknown */
     /* Out. */
     int32_t *target; /* replicas_count brokers; in the arena */
     bool is_changed; /* target differs from replicas, perhaps only in order */
@@ -39,7 +38,6 @@ struct balance {
     /* Out. */
     int32_t changed_count; /* partitions */
     int32_t copies;        /* replicas to copy */
-    int64_t bytes;         /* to copy */
 };
 
 /* Fills in the fields marked "Out". The same input gives the same plan. */

@@ -8,6 +8,7 @@
 #include "base/trace.h"
 #include "cluster/controller/metadata_files.h"
 #include "cluster/rpc/mesh.h"
+#include "cluster/controller/intake.h"
 
 enum {
     TRAILING_BYTES_MAX = 64 << 20, /* of entries kept below a checkpoint */
@@ -45,6 +46,9 @@ static void controller_on_command(void *arg, const struct state_result *result)
     controller_missing_note_command(controller, result);
     controller_watch_standing(controller);
     controller->replicas->follow(controller->replicas, result);
+    if (result->type == COMMAND_RAISE_START) {
+        intake_give_reserve(controller);
+    }
     controller_watch_applied(controller, result);
     forward_applied(controller->forward, result);
 }

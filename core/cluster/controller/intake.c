@@ -130,20 +130,25 @@ static bool intake_is_vital(const struct command *command)
     return true;
 }
 
+void intake_give_reserve(const struct controller *controller)
+{
+    const struct controller_options *options = &controller->options;
+
+    if (options->make_room != NULL &&
+        disk_free_bytes(controller->env->disk, controller->log_folder) <
+            ROOM_BYTES) {
+        options->make_room(options->arg);
+    }
+}
+
 /* Looks at most once a second. */
 static void intake_make_room(struct intake *intake)
 {
-    const struct controller *controller = intake->controller;
-    const struct controller_options *options = &controller->options;
-    int64_t now_ms = env_now_ms(controller->env);
+    int64_t now_ms = env_now_ms(intake->controller->env);
 
-    if (options->make_room == NULL || now_ms < intake->room_until_ms) {
-        return;
-    }
-    intake->room_until_ms = now_ms + ROOM_MS;
-    if (disk_free_bytes(controller->env->disk, controller->log_folder) <
-        ROOM_BYTES) {
-        options->make_room(options->arg);
+    if (now_ms >= intake->room_until_ms) {
+        intake->room_until_ms = now_ms + ROOM_MS;
+        intake_give_reserve(intake->controller);
     }
 }
 

@@ -47,6 +47,9 @@ void intake_free(struct intake *intake);
 /* command: the one in item->bytes; borrowed for the call. */
 void intake_propose(struct intake *intake, struct intake_item *item,
                     const struct command *command);
+/* Frees data/.reserve if the volume is nearly exhausted. A deletion of records
+ * needs a little space before it frees any. */
+void intake_give_reserve(const struct controller *controller);
 /* Answers a ControlPropose. */
 void intake_serve(struct intake *intake, struct mesh_request *request);
 /* This node begins a term as the controller. */

@@ -151,7 +151,8 @@ const char *copy_name(const struct copy *copy, char text[COPY_NAME_BYTES])
 static const char *copy_reason(enum err err)
 {
     if (err == ERR_FULL) {
-        return "the disk is full on this broker; free some space";
+        return "the disk is full on this broker; see \"tidemark cluster "
+               "status\"";
     }
     if (err == ERR_LIMIT) {
         return "too many open files; raise ulimit -n";

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "storage/wal/barrier.h"
 #include "base/trace.h"
+#include "cluster/replica/replica_room.h"
 
 enum {
     FETCHER_PAUSE_MS_MIN = 5,
@@ -281,6 +282,11 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
     int64_t epoch = controller_broker_epoch(copy->copies->controller);
     int level = controller_image(copy->copies->controller)->feature_level;
 
+    if (replica->core.session.number == 0 && replica->is_arriving &&
+        replica_room_is_awaited(replica)) {
+        fetcher_retry(copy); /* the leader would send its records in vain */
+        return false;
+    }
     if (replica->core.session.number == 0 ||
         replica->core.session.broker_epoch != epoch) {
         replica->core.defends = level >= STATE_SCHEMA_OF_FEATURES;

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "storage/log/log_change.h"
+#include "cluster/replica/replica_room.h"
 
 enum { FOLLOWER_CUTS_PER_TURN = 256 };
 
@@ -272,6 +273,17 @@ static enum err follower_append(struct replica *replica,
     return err ? err : log_copy(replica->log, batches, update->epoch);
 }
 
+static void follower_wait_for_room(struct copy *copy)
+{
+    char name[COPY_NAME_BYTES];
+
+    trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
+                "partition \"%s\": its move waits, because producers need the "
+                "rest of this disk; see \"tidemark cluster status\"",
+                copy_name(copy, name));
+    fetcher_retry(copy);
+}
+
 bool follower_take(struct copy *copy, const struct copy_reply_update *update)
 {
     struct replica *replica = copy->replica;
@@ -299,6 +311,10 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
     if (update->records.bytes > 0) {
         enum err err;
 
+        if (!replica_room_admits(replica, update->records.bytes)) {
+            follower_wait_for_room(copy);
+            return false;
+        }
         log_sync_for(replica->log, fetcher_sync_client(copy->fetcher));
         err = follower_append(replica, update);
         if (err) {

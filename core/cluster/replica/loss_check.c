@@ -5,6 +5,7 @@
 #include "metadata/model/losses_core.h"
 #include "metadata/state/readers_core.h"
 #include "storage/log/log_txn.h"
+#include "cluster/controller/intake.h"
 
 enum {
     CHECKS_AT_ONCE = 1000,
@@ -207,6 +208,7 @@ static void loss_check_arrive(struct call *call)
 {
     struct loss_check *check = container_of(call, struct loss_check, call);
 
+    intake_give_reserve(check->checker->controller);
     list_init(&check->node);
     list_push(&check->checker->waiting, &check->node);
     loss_check_schedule(check->checker);

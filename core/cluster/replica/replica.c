@@ -6,6 +6,7 @@
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
 #include "storage/log/log_change.h"
+#include "storage/log/log_space.h"
 
 static void replica_retention_due(struct env_timer *timer)
 {
@@ -191,6 +192,9 @@ void replica_configure(struct replica *replica, const struct log_config *config)
 {
     must(loop_is_current(replica->loop));
     must(atomic_load(&replica->open));
+    if (log_space_note_config(replica->log, config)) {
+        replica_continue_retention(replica, 0);
+    }
     log_configure(replica->log, config);
     if (config->flush_commit && replica->core.is_async) {
         log_flush(replica->log); /* the last records may not be synced */

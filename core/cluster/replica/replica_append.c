@@ -17,6 +17,7 @@
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
 #include "wire/lane_id.h"
+#include "cluster/replica/replica_room.h"
 
 enum {
     APPEND_TICK_MS = 1000,
@@ -285,6 +286,10 @@ static void replica_append_write(struct replica_append *append)
     log_append(replica->log, &append->log_append);
 }
 
+#define MIRRORED_STEP_BYTES                                                    \
+    (UINT32_C(1) << 20) /* about that of log_mirror()                          \
+                         */
+
 /* Writes a slice of a mirror's batches. Other work of the loop runs between the
  * slices, so each one is checked anew. The log is pinned meanwhile. */
 static void replica_append_mirrored(struct env_task *task)
@@ -295,6 +300,13 @@ static void replica_append_mirrored(struct env_task *task)
     enum err err = replica_append_check(append);
     struct log_slice slice = {0};
 
+    /* This is not an error of the disk, so the leader does not resign. */
+    if (!err && !replica_room_admits(replica,
+                                     MIN(append->bytes, MIRRORED_STEP_BYTES))) {
+        replica_append_finish(append, ERR_FULL);
+        log_unpin(replica->log);
+        return;
+    }
     if (!err && append->bytes > 0) {
         log_sync_for(replica->log, append->client);
         err = log_mirror(replica->log, append->batch, append->bytes,

@@ -74,7 +74,9 @@ struct replica {
     int64_t writable_at_ms; /* when it last began to take acks=all */
     bool awaits_repair;     /* see struct replica_ends */
     bool is_only_copy;      /* replicas that a move is adding do not count */
-    _Atomic int64_t skipped_end; /* see replica_start_offset() */
+    bool is_arriving;       /* a move adds it, and it is not in sync yet */
+    _Atomic int64_t refused_bytes; /* by replica_room_admits(); 0: none */
+    _Atomic int64_t skipped_end;   /* see replica_start_offset() */
     _Atomic bool has_lost_folder;
     int64_t folder_check_at_ms;
     char *marker;         /* NULL: none is due */

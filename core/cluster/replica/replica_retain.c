@@ -7,11 +7,15 @@
 #include "cluster/controller/controller.h"
 #include "storage/log/log_txn.h"
 #include "storage/log/log_expiry.h"
+#include "storage/log/log_space.h"
 
 /* From one round to the next while more segments are due. A round renames files
  * for some milliseconds, and a request needs several turns of the loop: with a
  * shorter pause it would wait for a round in each of them. */
 enum { RETAIN_PAUSE_MS = 25 };
+
+/* The log wants another round so soon if an obstacle has stopped a deletion. */
+enum { RETAIN_RETRY_MS = 1000 };
 
 /* Runs retention within delay_ms. */
 static void replica_retain_in(struct replica *replica, int64_t delay_ms)
@@ -66,6 +70,9 @@ void replica_retain(struct replica *replica)
     }
     if (due == 0) {
         replica_retain_in(replica, RETAIN_PAUSE_MS);
+    } else if (due <= RETAIN_RETRY_MS && log_space_is_wanted(replica->log)) {
+        replica_retain_in(replica, MIN((int64_t)RETAIN_RETRY_MS,
+                                       replica->retention_check_ms));
     } else if (due != INT64_MAX) {
         replica_retain_in(replica, MAX(due, replica->retention_check_ms));
     }

@@ -231,6 +231,10 @@ void replica_take_role(struct replica *replica,
     if (partition != NULL) {
         replica->is_only_copy =
             partition->replicas_count - partition->adding_count == 1;
+        replica->is_arriving =
+            broker_ids_have(partition->adding, partition->adding_count,
+                            core->node) &&
+            !core->is_in_sync;
     }
     copy_assign(replica, partition, is_new);
     replica_review_damage(replica);

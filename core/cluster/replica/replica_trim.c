@@ -11,6 +11,7 @@
 #include "cluster/replica/loss_check.h"
 #include "metadata/model/losses_core.h"
 #include "storage/log/log_change.h"
+#include "storage/log/log_space.h"
 
 enum { TRIM_WAIT_MS = 15000, TRIM_RETRY_MS = 1000 };
 
@@ -93,6 +94,11 @@ static void replica_trim_stored(struct work *work)
     struct replica *replica = trim->replica;
 
     if (!trim->err && atomic_load(&replica->open)) {
+        /* A journal is trimmed all the time, and must not roll for that. */
+        if (!topic_name_is_lanes(str_of(replica->topic_name))) {
+            log_space_note_trim(replica->log, trim->offset);
+            replica_continue_retention(replica, TRIM_RETRY_MS);
+        }
         trim->err = log_raise_start(replica->log, trim->offset, &trim->why);
         replica_tell(replica); /* the last stable offset may have risen */
     }

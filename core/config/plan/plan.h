@@ -70,8 +70,16 @@ struct plan_unread {
 struct plan_loss {
     struct str topic; /* the item's, or that of its dead letters */
     int64_t records;
-    int64_t records_at_once; /* of these, at the next retention check */
-    bool may_be_fewer;       /* not all records were read */
+    int64_t records_at_once; /* of these, by retention at once */
+    /* Of a shorter retention, on all replicas: */
+    int64_t freed_bytes;
+    int64_t held_bytes; /* of files with expired and remaining records */
+    struct {
+        int64_t bytes;
+        int64_t end;
+        int32_t partition;
+    } most_held;       /* the largest of those files */
+    bool may_be_fewer; /* not all records were read */
     bool may_be_more;
     int32_t unknown_partitions; /* without a leader that answers */
     struct plan_unread *groups; /* the most records first */
@@ -260,7 +268,8 @@ struct plan_item {
 
     /* Findings in the files of the broker. */
     const struct plan_origin *origin; /* of the part; NULL: not known */
-    int64_t bytes;          /* of the topic's records; -1: not known */
+    /* Of the topic's records; with PLAN_COPIES, copied or freed. */
+    int64_t bytes;          /* -1: not known */
     int64_t last_read_ms;   /* when a group last read it; 0: not known */
     int32_t groups;         /* that have committed offsets */
     struct plan_loss *loss; /* NULL: it deletes no records */

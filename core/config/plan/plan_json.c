@@ -99,6 +99,9 @@ static void json_loss(struct json *object, const char *name,
     deletes = jsonwrite_object(object, name);
     JSON_ADD(&deletes, JSON_NUMBER("records", loss->records),
              JSON_NUMBER("at_once", loss->records_at_once),
+             JSON_IF(loss->freed_bytes + loss->held_bytes > 0,
+                     JSON_NUMBER("freed_bytes", loss->freed_bytes),
+                     JSON_NUMBER("held_bytes", loss->held_bytes)),
              JSON_BOOL("exact", !loss->may_be_fewer && !loss->may_be_more),
              JSON_IF(loss->parts_count == 0, JSON_TEXT("topic", loss->topic)));
     unread = jsonwrite_array(&deletes, "unread");

@@ -23,8 +23,8 @@ struct judge {
 void plan_judge_add(struct consequences *list, struct str topic,
                     struct str text, struct arena *arena)
 {
-    *ARRAY_PUSH_LEAN(arena, list->items, list->count) =
-        (struct consequence){arena_str(arena, topic), arena_str(arena, text)};
+    *ARRAY_PUSH_LEAN(arena, list->items, list->count) = (struct consequence){
+        .topic = arena_str(arena, topic), .text = arena_str(arena, text)};
 }
 
 static struct plan_item *judge_add_item(struct judge *judge,
@@ -147,12 +147,17 @@ static void judge_topics(struct judge *judge, const struct jsontree *names)
     plan_look_at_usage(judge->look, judge->items, judge->count, arena);
     for (size_t i = 0; i < judge->count; i++) {
         struct plan_item *item = &judge->items[i];
+        size_t first = judge->found.count;
         struct plan_warnings warnings;
 
         judge_hide(judge, item);
         warnings = plan_warnings_of(item, arena);
         for (size_t j = 0; j < warnings.count; j++) {
             plan_judge_add(&judge->found, item->name, warnings.texts[j], arena);
+        }
+        if (item->loss != NULL && warnings.count > 0) {
+            judge->found.items[first].freed_bytes = item->loss->freed_bytes;
+            judge->found.items[first].held_bytes = item->loss->held_bytes;
         }
         if (item->why.len > 0) {
             plan_judge_add(&judge->found, item->name,

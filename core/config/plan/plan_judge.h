@@ -19,6 +19,9 @@
 struct consequence {
     struct str topic; /* null: it is about security */
     struct str text;  /* printable; without "warning: " */
+    /* Of a shorter retention, in the first warning of its topic: */
+    int64_t freed_bytes;
+    int64_t held_bytes;
 };
 
 struct consequences {

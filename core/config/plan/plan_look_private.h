@@ -34,6 +34,7 @@ struct look_topic {
     /* Its items; NULL: the plan has none of the kind. */
     struct plan_item *deletion;
     struct plan_item *growth;
+    struct plan_item *copies;
     struct plan_item *partitioner;
     struct plan_item *cleanup;   /* makes retention or compaction stricter */
     struct topic_settings after; /* of cleanup */

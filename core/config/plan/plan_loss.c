@@ -33,10 +33,11 @@ struct loss_job {
     const struct look_partition *log;
     struct disk *segments_disk;
     struct peek peek;
+    int32_t partition;
     int64_t records_max;
     int64_t from;
     int64_t to;
-    int64_t at_once_end; /* the next retention check deletes those below */
+    int64_t at_once_end; /* retention deletes those below at once */
     int64_t oldest_ms;   /* older records are beyond the new retention.ms */
     /* Only records of these times newly displace older ones of their key. */
     int64_t displaces_from_ms;
@@ -215,6 +216,37 @@ static void loss_find_oversized(struct loss_job *job,
     }
 }
 
+/* Retention frees whole segments; the others stay until a trim or later. */
+static void loss_count_bytes(struct loss_job *job, const struct topic *topic,
+                             const struct peek_segments *segments)
+{
+    int64_t replicas = topic->partitions[job->partition].replicas_count;
+    struct plan_loss *loss = job->loss;
+    int64_t held = 0;
+    int64_t held_end = 0;
+
+    for (uint32_t i = 0; i < segments->count; i++) {
+        int64_t bytes = (int64_t)segments->items[i].bytes * replicas;
+        int64_t end = segments->items[i].end_offset;
+
+        if (end <= job->from || job->to == job->from) {
+            continue;
+        }
+        if (end <= job->at_once_end) {
+            loss->freed_bytes += bytes;
+        } else if (segments->bases[i] < job->to) {
+            held += bytes;
+            held_end = end;
+        }
+    }
+    loss->held_bytes += held;
+    if (held > loss->most_held.bytes) {
+        loss->most_held.bytes = held;
+        loss->most_held.end = held_end;
+        loss->most_held.partition = job->partition;
+    }
+}
+
 static void loss_find_expired(struct loss_job *job,
                               const struct look_topic *used, int64_t now_ms)
 {
@@ -246,6 +278,7 @@ static void loss_find_expired(struct loss_job *job,
         job->to = MAX(job->to, MIN(kept, job->log->end));
         loss_find_oversized(job, &segments, (uint64_t) new.retention_bytes);
     }
+    loss_count_bytes(job, used->topic, &segments);
     loss_leave_out_gaps(job, used->topic);
     if (is_shorter && job->to < job->log->end) {
         loss_find_disordered(job);
@@ -468,6 +501,7 @@ void plan_loss_count(const struct plan_look *look,
     for (int32_t i = 0; i < count; i++) {
         struct loss_job job = {
             .log = &used->partitions[i],
+            .partition = i,
             .segments_disk = shares > LOSS_LEADER_PARTITIONS_MAX
                                  ? used->partitions[i].nearest
                                  : used->partitions[i].disk,
@@ -513,6 +547,8 @@ void plan_loss_sum(struct plan_loss *all, struct arena *arena)
         fprintf(out, " %s", all->parts[i].topic.ptr);
         all->records += all->parts[i].records;
         all->records_at_once += all->parts[i].records_at_once;
+        all->freed_bytes += all->parts[i].freed_bytes;
+        all->held_bytes += all->parts[i].held_bytes;
         all->may_be_fewer |= all->parts[i].may_be_fewer;
         all->may_be_more |= all->parts[i].may_be_more;
     }

@@ -396,6 +396,11 @@ static void plan_tell_numbers(const struct plan_teller *to, char mark)
                             text.len > 0 ? ": " : "",
                             STR_ARG(value_escape(arena, item->why)));
     }
+    if (item->kind == PLAN_COPIES && item->bytes > 0) {
+        text = arena_printf(arena, "%s; this %s %s", text.ptr,
+                            plan_item_drops_replicas(item) ? "frees" : "copies",
+                            units_size_about(arena, item->bytes));
+    }
     plan_say(to, mark, text);
 }
 

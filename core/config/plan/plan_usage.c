@@ -261,6 +261,8 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
         usage_add(usage, topic)->deletion = item;
     } else if (item->kind == PLAN_PARTITIONS) {
         usage_add(usage, topic)->growth = item;
+    } else if (item->kind == PLAN_COPIES) {
+        usage_add(usage, topic)->copies = item;
     } else if (item->kind == PLAN_PLUGIN) {
         usage_add(usage, topic)->partitioner = item;
     } else if (item->kind == PLAN_CONFIGS) {
@@ -305,6 +307,16 @@ static bool usage_has_own_copy(const struct usage *usage,
            (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
 }
 
+/* Adds the bytes that a partition would copy, or free if it loses replicas. */
+static void usage_count_copies(struct plan_item *item,
+                               const struct topic_partition *p, int64_t bytes)
+{
+    int32_t more = item->topic.to - topic_partition_target_count(p);
+
+    item->bytes = MAX(item->bytes, 0) +
+                  bytes * MAX(plan_item_drops_replicas(item) ? -more : more, 0);
+}
+
 /* A row of live.partitions. */
 static void usage_take_partition(void *arg, const struct jsontree *row)
 {
@@ -328,6 +340,10 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
     }
     if (deletion != NULL) {
         deletion->bytes = MAX(deletion->bytes, 0) + bytes;
+    }
+    if (used->copies != NULL) {
+        usage_count_copies(used->copies, &used->topic->partitions[index],
+                           bytes);
     }
     used->partitions[index] = (struct look_partition){
         .disk = usage_find_disk(usage, jsontree_number(row, "broker")),

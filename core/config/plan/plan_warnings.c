@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "plugin/lua/value.h"
+#include "base/units.h"
 
 #include <inttypes.h>
 
@@ -187,10 +188,9 @@ static const char *plan_loss_time_text(const struct plan_loss *loss,
         return loss->records == 0 ? "" : " when their log file is cleaned up";
     }
     return loss->records_at_once == loss->records
-               ? " at the next retention check"
-               : arena_printf(
-                     arena, ", %" PRId64 " of them at the next retention check",
-                     loss->records_at_once)
+               ? " at once"
+               : arena_printf(arena, ", %" PRId64 " of them at once",
+                              loss->records_at_once)
                      .ptr;
 }
 
@@ -207,16 +207,40 @@ const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
                      .ptr;
 }
 
+static const char *warnings_space_text(const struct plan_loss *loss,
+                                       struct arena *arena)
+{
+    const char *freed = loss->freed_bytes == 0
+                            ? "no disk space"
+                            : units_size_about(arena, loss->freed_bytes);
+
+    if (loss->held_bytes == 0) {
+        return loss->freed_bytes == 0
+                   ? ""
+                   : arena_printf(arena, "; this frees %s", freed).ptr;
+    }
+    return arena_printf(
+               arena,
+               "; this frees %s now, and %s stay in files that also have newer "
+               "records: `tidemark topic trim %s --partition %d --before "
+               "%" PRId64 "` would delete those too, and free %s",
+               freed, units_size_about(arena, loss->held_bytes),
+               loss->topic.ptr, (int)loss->most_held.partition,
+               loss->most_held.end,
+               units_size_about(arena, loss->most_held.bytes))
+        .ptr;
+}
+
 static struct str warnings_loss_text(const struct plan_item *item,
                                      const struct plan_loss *loss,
                                      struct arena *arena)
 {
     bool is_own = str_eq(loss->topic, item->name);
     struct str text = arena_printf(
-        arena, "this would delete %s%s%s%s%s", plan_loss_amount(loss, arena),
+        arena, "this would delete %s%s%s%s%s%s", plan_loss_amount(loss, arena),
         is_own ? "" : " of ", is_own ? "" : loss->topic.ptr,
         item->kind == PLAN_DELETE ? "" : plan_loss_time_text(loss, arena),
-        plan_unread_text(loss, arena));
+        plan_unread_text(loss, arena), warnings_space_text(loss, arena));
 
     if (loss->unknown_partitions > 0) {
         return arena_printf(arena, "%s; %d partition%s could not be read",

@@ -14,6 +14,7 @@
 #include "base/trace.h"
 #include "io/loop/disk_meter.h"
 #include "io/loop/cached.h"
+#include "io/loop/volume.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -33,12 +34,13 @@
 enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700, FILE_DIRECT_BYTES = 4096 };
 
 /* What a person can do about it; "" where the text of the error says it. */
-static const char *real_remedy(int number)
+static const char *real_remedy(int number, const char *path)
 {
     switch (number) {
     case ENOSPC:
     case EDQUOT:
-        return "; free some space on its volume";
+        return volume_lacks_inodes(path) ? "; " VOLUME_INODES_REMEDY
+                                         : "; free some space on its volume";
     case EFBIG:
         return "; raise the limit of a file's size (ulimit -f, or LimitFSIZE= "
                "of the service)";
@@ -73,7 +75,8 @@ static enum err real_failed(const char *verb, const char *path, struct why *why)
         err = ERR_EXISTS;
     }
     return why_set(why, err, "could not %s \"%s\": %s%s", verb, path,
-                   strerror_r(number, text, sizeof(text)), real_remedy(number));
+                   strerror_r(number, text, sizeof(text)),
+                   real_remedy(number, path));
 }
 
 /* Takes count for an error when nothing was written: the caller would try for

@@ -108,7 +108,7 @@ static const struct topic_config configs[] = {
          "whether share groups may write dead letters to this topic"),
     NUMBER("file.delete.delay.ms", "log.segment.delete.delay.ms", LONG,
            file_delete_delay_ms, 60000, 0,
-           "how long the file of a deleted segment stays on disk"),
+           "how long the file of an expired segment stays on disk, at most"),
     NUMBER("flush.messages", "log.flush.interval.messages", LONG,
            flush_messages, INT64_MAX, 1,
            "with tidemark.flush=async: the broker syncs to disk after this "

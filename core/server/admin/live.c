@@ -4,6 +4,7 @@
 #include "io/net/tls_server.h"
 #include "config/settings/settings.h"
 #include "server/workers/workers.h"
+#include "io/loop/volume.h"
 
 struct json_member live_name_broker(const struct admin_call *call)
 {
@@ -150,6 +151,9 @@ static void live_disks(struct admin_call *call)
         call, JSON_NUMBER("broker_id", controller_node_id(options->controller)),
         JSON_NULL_IF(size > INT64_MAX, JSON_NUMBER("size_bytes", size)),
         JSON_NULL_IF(usable > INT64_MAX, JSON_NUMBER("free_bytes", usable)),
+        JSON_NULL_IF(usable > INT64_MAX,
+                     JSON_NUMBER("copy_room_bytes",
+                                 volume_copy_room(disk, options->data_folder))),
         JSON_BOOL("full", usable < options->reserve_bytes));
     admin_done(call);
 }
@@ -268,6 +272,10 @@ const struct admin_verb admin_live_verbs[] = {
      live_declared, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"live.disks", "Lists the size and the free space of each broker's volume.",
      live_disks, ADMIN_REACHABLE, ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
+    {"live.space",
+     "Lists the bytes that each replica would free, if the \"topic\" were "
+     "deleted, or trimmed to the offsets in \"keep\".",
+     live_space, ADMIN_CAPABLE, ADMIN_PER_ITEM},
     {"live.connections", "Lists the connections of clients.", live_connections,
      ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"log.aborted",

@@ -41,6 +41,7 @@ void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
 void live_rates(struct admin_call *call);        /* live_members.c */
 void live_left_offsets(struct admin_call *call); /* the same */
+void live_space(struct admin_call *call);
 void live_status(struct admin_call *call);
 void live_configs(struct admin_call *call);
 void live_connections(struct admin_call *call);

@@ -133,6 +133,7 @@ void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
 void problems_find_disk(struct problems *problems);
+void problems_find_space(struct problems *problems); /* a part of that one */
 void problems_find_stall(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);

@@ -59,33 +59,6 @@ static void problems_add_disk(struct problems *problems, const char *cause,
     problems_add(problems, &problem);
 }
 
-/* A quota, or a batch that does not fit, refuses appends above the reserve. */
-static void problems_check_space(struct problems *problems, struct loop *loop)
-{
-    const struct problems_options *options = problems->options;
-    struct arena *arena = problems->arena;
-    uint64_t left = disk_free_bytes(loop_env(loop)->disk, options->data_folder);
-    struct str figures = STR_LIT("it refuses records");
-
-    problems->is_disk_full =
-        left < options->reserve_bytes || problems->disk.is_refusing;
-    if (!problems->is_disk_full) {
-        return;
-    }
-    if (left != UINT64_MAX) {
-        figures = arena_printf(
-            arena, "%s; \"%s\" has %s left, and the broker keeps %s free",
-            figures.ptr, options->data_folder,
-            units_size_about(arena, (int64_t)left),
-            units_size_about(arena, (int64_t)options->reserve_bytes));
-    }
-    problems_add_disk(
-        problems, "full", true, figures,
-        "enlarge the volume or its quota, or free space with `tidemark topic "
-        "trim`, `tidemark topic delete` or a shorter retention; never delete "
-        "files in log/. Producers, transactions and pipelines then continue");
-}
-
 static void problems_check_speed(struct problems *problems)
 {
     const struct disk_reading *disk = &problems->disk;
@@ -152,7 +125,7 @@ void problems_find_disk(struct problems *problems)
     struct loop *loop = controller_loop(problems->options->controller);
 
     problems->disk = disk_meter_read(loop);
-    problems_check_space(problems, loop);
+    problems_find_space(problems);
     problems_check_speed(problems);
     problems_check_queue(problems);
 }

@@ -6,6 +6,7 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/volume.h"
 
 #include <stdlib.h>
 
@@ -59,6 +60,9 @@ const char *admin_http_trouble(const struct admin_http *http)
     if (disk_free_bytes(env->disk, options->data_folder) <
         options->reserve_bytes) {
         return "the disk is full: records can be read, not written";
+    }
+    if (volume_lacks_inodes(options->data_folder)) {
+        return "the disk has no free inodes: files cannot be created";
     }
     return NULL;
 }

@@ -26,6 +26,7 @@
 #include "io/loop/disk_meter.h"
 #include "storage/files/names.h"
 #include "storage/log/retain_core.h"
+#include "io/loop/volume.h"
 
 enum {
     LOG_PARTS_MAX = 256,
@@ -96,6 +97,12 @@ static void log_tell_full(struct log *log)
     if (atomic_exchange(&log_volume_is_full, true)) {
         return;
     }
+    if (volume_lacks_inodes(log->folder)) {
+        trace(TRACE_WARN,
+              "appends to \"%s\" are refused: " VOLUME_INODES_REMEDY,
+              log->folder);
+        return;
+    }
     trace(TRACE_WARN,
           "appends are refused: \"%s\" is on a volume with %llu KiB left, of "
           "which %llu KiB are kept free; free some space",
@@ -118,6 +125,7 @@ static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
     log->room_until_ms = env->free_until_ms;
     if (log->room_bytes == wanted &&
         atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
+        !volume_lacks_inodes(log->folder) &&
         atomic_exchange(&log_volume_is_full, false)) {
         disk_meter_set_refusing(false);
         trace(TRACE_INFO, "appends are accepted: there is space again");

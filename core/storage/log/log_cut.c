@@ -431,6 +431,16 @@ static uint32_t log_count_allowed(struct log *log, uint32_t count,
     return allowed;
 }
 
+/* Whether only the active segment remains, and a trim has deleted its records.
+ */
+static bool log_is_all_deleted(struct log *log, uint32_t count,
+                               const struct retain_limits *limits)
+{
+    return log->is_trimmed && count + 1 == log->segment_count &&
+           segment_bytes(log_active(log)) > 0 &&
+           log->end_offset <= MIN(limits->start_offset, limits->safe_end);
+}
+
 /* Asks retain_core which of the oldest may go, and lets them. */
 static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
                                 int64_t *next_ms, struct why *why)
@@ -460,6 +470,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
                                  : 0};
     }
     count = retain_count(list, log->segment_count, &limits, wall_ms, next_ms);
+    count += log_is_all_deleted(log, count, &limits);
     mem_free(list);
     if (retain && *next_ms <= RETAIN_UNSAFE_MS &&
         log_flushed_end(log) < log->end_offset) {
@@ -556,6 +567,7 @@ static void log_keep_trimmed_producers(struct log *log)
 enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
 {
     int64_t next_ms;
+    enum err err;
 
     if (offset <= log_start_offset(log)) {
         return ERR_NONE;
@@ -564,7 +576,8 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
     log_set_start(log, offset);
     log_damage_trim(log);
     log_keep_trimmed_producers(log);
-    return log_retain_some(log, 0, false, &next_ms, why);
+    err = log_retain_some(log, 0, false, &next_ms, why);
+    return file_err_passes(err) ? ERR_NONE : err; /* retention rolls later */
 }
 
 int64_t log_retain(struct log *log, int64_t retention_wall_ms)

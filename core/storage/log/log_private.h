@@ -153,7 +153,7 @@ struct log {
     uint32_t epochs_crc;    /* of the file, as last loaded or handed over */
     int64_t queued_wall_ms; /* when the queue got its first append */
     int64_t looked_ms;    /* when the active segment's file was last checked */
-    bool must_roll;       /* that file is deleted or short */
+    bool must_roll;       /* the next batch begins a new segment */
     bool no_epochs;       /* see struct log_options */
     bool unchanged;       /* since it was opened: a stop writes nothing */
     int64_t end_offset;   /* written */
@@ -175,6 +175,8 @@ struct log {
     bool drop_retains;  /* retention wants them gone, at this time: */
     int64_t drop_wall_ms;
     int64_t expired_end;
+    int64_t hurries_until_ms; /* see log_space.h */
+    bool is_trimmed;          /* since it was opened */
     struct {
         bool is_limited;
         int64_t limit;

@@ -1,7 +1,7 @@
 /* log_remove.c - removes the files of deleted segments, and of a deleted log.
  *
  * A segment: its files are renamed to *.deleted at once. When
- * file_delete_delay_ms have passed, a fence makes sure that the loops have
+ * log_space_delay_ms() have passed, a fence makes sure that the loops have
  * closed the files, and a job removes them.
  * A log: its folder is renamed to *-delete, then a job for each segment removes
  * its files, and a last one removes the folder.
@@ -19,6 +19,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "storage/files/names.h"
+#include "storage/log/log_space.h"
 
 enum { LOG_REMOVE_RETRY_MS = 200, LOG_REMOVE_TRIES = 5 };
 
@@ -141,7 +142,7 @@ enum err log_drop_segments(struct log *log, uint32_t at, uint32_t count,
         log->segments[i] = log->segments[i + count];
     }
     list_push(&log->doomed, &doomed->node);
-    env_timer_set(log->env, &doomed->timer, log->config.file_delete_delay_ms);
+    env_timer_set(log->env, &doomed->timer, log_space_delay_ms(log));
     return err;
 }
 

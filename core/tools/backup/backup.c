@@ -70,6 +70,17 @@ static enum err backup_check_place(const struct backup_options *options,
     return ERR_NONE;
 }
 
+static bool backup_shares_volume(const struct backup_options *options)
+{
+    uint64_t volume = disk_volume(disk_real(), options->folder);
+    char log[NAMES_PATH_BYTES];
+
+    names_join(log, options->data_folder, "log");
+    return volume != 0 &&
+           (volume == disk_volume(disk_real(), options->data_folder) ||
+            volume == disk_volume(disk_real(), log));
+}
+
 static enum err backup_open(struct backup *b, struct why *why)
 {
     const struct report *report = &b->options->report;
@@ -91,6 +102,7 @@ static enum err backup_open(struct backup *b, struct why *why)
     if (err) {
         return err;
     }
+    b->shares_volume = backup_shares_volume(b->options);
     if (state->index < (uint64_t)store->finished.meta_index) {
         return why_set(why, ERR_EXISTS,
                        "the backup \"%s\" is newer than this broker's data, "

@@ -9,6 +9,8 @@
 #include "tools/client/ask.h"
 #include "base/mem.h"
 #include "tools/client/client_topic.h"
+#include "io/loop/volume.h"
+#include "base/units.h"
 #include <inttypes.h>
 #include <poll.h>
 
@@ -141,6 +143,26 @@ static enum err copy_compare(struct backup *b, const struct backup_job *job,
     return err;
 }
 
+static enum err copy_check_room(const struct backup *b, size_t bytes,
+                                struct why *why)
+{
+    const char *folder = b->options->folder;
+    struct arena arena = {0};
+    enum err err;
+
+    if (!b->shares_volume ||
+        (int64_t)bytes <= volume_copy_room(disk_real(), folder)) {
+        return ERR_NONE;
+    }
+    err = why_set(
+        why, ERR_FULL,
+        "\"%s\" is on the broker's volume, whose last %s are for producers: "
+        "move it to another volume, or free space",
+        folder, units_size_about(&arena, volume_headroom(disk_real(), folder)));
+    arena_reset(&arena);
+    return err;
+}
+
 /* Checks and stores a piece. Errors: ERR_CORRUPT, ERR_TORN, the disk's. */
 static enum err copy_store(struct backup *b, struct manifest_partition *p,
                            const struct origin_piece *piece, struct why *why)
@@ -162,7 +184,8 @@ static enum err copy_store(struct backup *b, struct manifest_partition *p,
         return why_wrap(why, err, "bad bytes came for offset %" PRId64,
                         MAX(walk.end, piece->from));
     }
-    err = store_append(&b->store, p, batches, walk.end, why);
+    err = copy_check_room(b, batches.len, why);
+    err = err ? err : store_append(&b->store, p, batches, walk.end, why);
     if (!err) {
         p->last_epoch = walk.last_epoch;
         p->last_crc = walk.last_crc;

@@ -35,6 +35,7 @@ struct backup {
     bool is_upgrading;  /* the feature level allows no hold */
     struct state state; /* of the moment */
     bool has_state;
+    bool shares_volume; /* with the logs of the broker */
     struct manifest run;
     struct backup_job *jobs;   /* one for each partition of run */
     int64_t registry_revision; /* in the copy of meta.db */

@@ -14,8 +14,10 @@ enum { BALANCE_RATE = 50 << 20, BALANCE_MOVES_SHOWN = 20 };
 struct balancing {
     int64_t rate;
     struct balance plan; /* partitions in the order of the view */
-    size_t moving;       /* before this command */
-    size_t elections;    /* partitions that only need another leader */
+    struct cluster_room room;
+    int64_t *bytes;   /* that each partition copies */
+    size_t moving;    /* before this command */
+    size_t elections; /* partitions that only need another leader */
 };
 
 static bool balancing_needs_election(const struct cluster_partition *p)
@@ -53,12 +55,17 @@ static enum err balancing_plan(struct cluster_verb *job, struct balancing *b)
 
         plan->partitions[plan->partitions_count++] = (struct balance_partition){
             .replicas = p->is->replicas,
-            .replicas_count = topic_partition_target_count(p->is),
-            .bytes = p->bytes};
+            .replicas_count = topic_partition_target_count(p->is)};
         b->moving += topic_partition_is_moving(p->is);
     }
     balance_plan(plan, &view->arena);
+    b->room = cluster_room_begin(view);
+    b->bytes = arena_array(&view->arena, view->partitions_count + 1,
+                           sizeof(*b->bytes));
     for (size_t i = 0; i < view->partitions_count; i++) {
+        b->bytes[i] = cluster_room_add(&b->room, &view->partitions[i],
+                                       plan->partitions[i].target,
+                                       plan->partitions[i].replicas_count);
         b->elections += !plan->partitions[i].is_changed &&
                         balancing_needs_election(&view->partitions[i]);
     }
@@ -68,10 +75,9 @@ static enum err balancing_plan(struct cluster_verb *job, struct balancing *b)
 static void balancing_add_move(struct cluster_verb *job,
                                const struct cluster_partition *p,
                                const struct balance_partition *move,
-                               struct print_table *table)
+                               int64_t bytes, struct print_table *table)
 {
     struct arena *arena = &job->view.arena;
-    int64_t bytes = move->bytes * move->copies;
     struct str cells[] = {
         p->topic->name, print_number(arena, p->index),
         print_ids(arena, move->replicas, move->replicas_count),
@@ -91,8 +97,9 @@ static void balancing_add_move(struct cluster_verb *job,
 }
 
 static void balancing_print_moves(struct cluster_verb *job,
-                                  const struct balance *plan)
+                                  const struct balancing *b)
 {
+    const struct balance *plan = &b->plan;
     struct print_table table = {
         .arena = &job->view.arena,
         .titles = {"TOPIC", "PARTITION", "FROM", "TO", "TO COPY"},
@@ -103,7 +110,7 @@ static void balancing_print_moves(struct cluster_verb *job,
         if (plan->partitions[i].is_changed &&
             (job->is_json || count++ < BALANCE_MOVES_SHOWN)) {
             balancing_add_move(job, &job->view.partitions[i],
-                               &plan->partitions[i], &table);
+                               &plan->partitions[i], b->bytes[i], &table);
         }
     }
     if (count > 0) {
@@ -142,14 +149,15 @@ static void balancing_print(struct cluster_verb *job, const struct balancing *b)
     const struct balance *plan = &b->plan;
     struct arena *arena = &job->view.arena;
 
-    balancing_print_moves(job, plan);
+    balancing_print_moves(job, b);
     if (job->is_json) {
         JSON_ROW(stdout, JSON_WORD("kind", "plan"),
                  JSON_NUMBER("moves", plan->changed_count),
                  JSON_NUMBER("elections", b->elections),
                  JSON_NUMBER("moving", b->moving),
-                 JSON_NUMBER("bytes", plan->bytes),
-                 JSON_NUMBER("rate", b->rate));
+                 JSON_NUMBER("bytes", b->room.copied_bytes),
+                 JSON_NUMBER("rate", b->rate),
+                 JSON_RAW("disks", cluster_room_json(&b->room)));
         return;
     }
     if (plan->changed_count > 0) {
@@ -160,10 +168,11 @@ static void balancing_print(struct cluster_verb *job, const struct balancing *b)
            plan->changed_count, b->elections, b->moving);
     if (plan->copies > 0) {
         printf("This copies %s, at %s%s.\n",
-               units_size_about(arena, plan->bytes),
+               units_size_about(arena, b->room.copied_bytes),
                b->rate == 0 ? "full speed" : units_size_about(arena, b->rate),
                b->rate == 0 ? "" : " a second for each broker");
     }
+    cluster_room_print(&b->room);
 }
 
 /* With --rate, moves under way get that rate too. */
@@ -258,8 +267,11 @@ static enum err balancing_run(struct cluster_verb *job, struct balancing *b)
     err = err ? err : balancing_plan(job, b);
     if (!err && (b->plan.changed_count > 0 || b->moving + b->elections > 0)) {
         balancing_print(job, b);
-        if (!cluster_agree(&job->cli, "balance the cluster?")) {
-            return ERR_NONE;
+        if (b->plan.copies > 0) {
+            err = cluster_room_check(&b->room, "", &job->cli.why);
+        }
+        if (err || !cluster_agree(&job->cli, "balance the cluster?")) {
+            return err;
         }
         err = balancing_perform(job, b);
     }
@@ -271,41 +283,30 @@ static enum err balancing_run(struct cluster_verb *job, struct balancing *b)
     return err;
 }
 
-static enum err balancing_cancel(struct cluster_verb *job,
-                                 const struct balancing *b)
+static enum err balancing_cancel(struct cluster_verb *job)
 {
     enum err err = cluster_view_read(&job->view, &job->cli.why);
-    struct cluster_batch batch = {
-        .job = job,
-        .head = JSON_GROUP(JSON_WORD("verb", "cluster.move"),
-                           JSON_NUMBER("rate", b->rate))};
-    size_t count = (size_t)balancing_look(job, NULL).partitions;
+    struct cluster_undo undo;
 
     if (err) {
         return err;
     }
+    undo = cluster_plan_cancel(job, -1);
     if (job->is_json) {
         JSON_ROW(stdout, JSON_WORD("kind", "plan"),
-                 JSON_NUMBER("moving", count));
+                 JSON_NUMBER("moving", undo.moves),
+                 JSON_NUMBER("freed_bytes", undo.room.freed_bytes),
+                 JSON_RAW("disks", cluster_room_json(&undo.room)));
     } else {
-        printf("Plan: %zu to cancel.\n", count);
+        printf("Plan: %zu to cancel.\n", undo.moves);
+        cluster_room_print(&undo.room);
     }
-    if (count == 0 || !cluster_agree(&job->cli, "cancel all moves?")) {
+    if (undo.moves == 0 || !cluster_agree(&job->cli, "cancel all moves?")) {
         return ERR_NONE;
     }
-    for (size_t i = 0; i < job->view.partitions_count; i++) {
-        if (topic_partition_is_moving(job->view.partitions[i].is)) {
-            cluster_batch_add(&batch, &job->view.partitions[i],
-                              JSON_GROUP(JSON_ARRAY("from", JSON_NONE),
-                                         JSON_ARRAY("to", JSON_NONE)));
-        }
-    }
-    err = cluster_batch_end(&batch);
-    if (!err && job->is_json) {
-        JSON_ROW(stdout, JSON_WORD("kind", "cancelled"),
-                 JSON_NUMBER("moves", count - batch.refused));
-    } else if (!err) {
-        printf("Cancelled %zu.\n", count - batch.refused);
+    err = cluster_cancel(job, &undo);
+    if (!err && !job->is_json) {
+        printf("Cancelled %zu.\n", undo.moves);
     }
     return err;
 }
@@ -325,6 +326,6 @@ int cluster_verb_balance(const struct args *args)
         return cli_end(&job.cli);
     }
     return cluster_end(&job, args_has(args, "cancel")
-                                 ? balancing_cancel(&job, &b)
+                                 ? balancing_cancel(&job)
                                  : balancing_run(&job, &b));
 }

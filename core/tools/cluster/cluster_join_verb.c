@@ -9,6 +9,8 @@
 #include "tools/cluster/ops_commands.h"
 #include "metadata/model/placement_core.h"
 #include "config/settings/settings.h"
+#include "base/units.h"
+#include "cluster/controller/auto_balance_core.h"
 
 /* The brokers that join or leave. */
 struct party {
@@ -160,6 +162,26 @@ static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
     return left;
 }
 
+/* The broker stays first, or the controller would start its moves again. */
+static enum err join_take_back(struct cluster_verb *job, int32_t id)
+{
+    enum err err = party_mark(job, id, false);
+    struct cluster_undo undo;
+
+    err = err ? err : cluster_view_read(&job->view, &job->cli.why);
+    if (err) {
+        return err;
+    }
+    undo = cluster_plan_cancel(job, id);
+    err = undo.moves == 0 ? ERR_NONE : cluster_cancel(job, &undo);
+    if (!err && undo.moves > 0 && !job->is_json) {
+        printf("Took back %zu move%s from broker %d, which frees %s.\n",
+               undo.moves, undo.moves == 1 ? "" : "s", id,
+               units_size_about(&job->view.arena, undo.room.freed_bytes));
+    }
+    return err;
+}
+
 /* Opens the peer port of a single node, and takes back a leave. */
 static enum err join_prepare(struct cluster_verb *job,
                              const struct party *party)
@@ -184,7 +206,7 @@ static enum err join_prepare(struct cluster_verb *job,
             brokers_find(view->state.brokers, party->ids[i]);
 
         if (broker != NULL && broker->is_leaving) {
-            err = party_mark(job, broker->id, false);
+            err = join_take_back(job, broker->id);
         }
     }
     return err;
@@ -233,6 +255,7 @@ struct leave_plan {
     int32_t staying; /* brokers */
     size_t partitions;
     size_t reduced; /* partitions that will have fewer copies */
+    struct cluster_room room;
 };
 
 static bool leave_affects(const struct party *party,
@@ -317,6 +340,37 @@ static enum err leave_check_partition(struct cluster_verb *job,
     return ERR_NONE;
 }
 
+static void leave_count_move(void *arg, const struct topic *topic,
+                             int32_t index, const int32_t *replicas,
+                             int32_t count)
+{
+    struct cluster_room *room = arg;
+
+    (void)cluster_room_add(room,
+                           cluster_view_find(room->view, topic->name, index),
+                           replicas, count);
+}
+
+/* Counts the moves that the controller will choose. */
+static void leave_count(struct cluster_view *view, const struct party *party,
+                        struct leave_plan *plan)
+{
+    const struct brokers *brokers = view->state.brokers;
+    struct brokers after = {.count = brokers->count,
+                            .items = arena_array(&view->arena,
+                                                 (size_t)brokers->count,
+                                                 sizeof(*brokers->items))};
+
+    for (int32_t i = 0; i < after.count; i++) {
+        after.items[i] = brokers->items[i];
+        after.items[i].is_leaving |= party_has(party, after.items[i].id);
+    }
+    cluster_view_measure(view);
+    plan->room = cluster_room_begin(view);
+    auto_balance_foresee(&view->state, &after, &view->arena, leave_count_move,
+                         &plan->room);
+}
+
 static void leave_print_plan(const struct cluster_verb *job,
                              const struct leave_plan *plan)
 {
@@ -324,12 +378,17 @@ static void leave_print_plan(const struct cluster_verb *job,
         JSON_ROW(stdout, JSON_WORD("kind", "plan"),
                  JSON_NUMBER("brokers_staying", plan->staying),
                  JSON_NUMBER("partitions", plan->partitions),
-                 JSON_NUMBER("fewer_copies", plan->reduced));
+                 JSON_NUMBER("fewer_copies", plan->reduced),
+                 JSON_NUMBER("bytes", plan->room.copied_bytes),
+                 JSON_RAW("disks", cluster_room_json(&plan->room)));
         return;
     }
     printf("Plan: %zu partition%s to hand over, %zu with fewer replicas "
            "afterwards.\n",
            plan->partitions, plan->partitions == 1 ? "" : "s", plan->reduced);
+    printf("This copies %s.\n",
+           units_size_about(&plan->room.view->arena, plan->room.copied_bytes));
+    cluster_room_print(&plan->room);
     if (plan->staying < 3) {
         puts(
             "With fewer than three brokers, the cluster stops when one fails.");
@@ -464,11 +523,18 @@ static enum err leave_run(struct cluster_verb *job, struct party *party)
     if (err) {
         return err;
     }
+    leave_count(&job->view, party, &plan);
     leave_print_plan(job, &plan);
-    if (!cluster_agree(&job->cli, party->count == 1
-                                      ? "remove this broker?"
-                                      : "remove these brokers?")) {
-        return ERR_NONE;
+    if (!args_has(job->cli.args, "force")) {
+        err = cluster_room_check(&plan.room,
+                                 "; or let another broker join first. With "
+                                 "--force, the moves start and wait for room",
+                                 &job->cli.why);
+    }
+    if (err || !cluster_agree(&job->cli, party->count == 1
+                                             ? "remove this broker?"
+                                             : "remove these brokers?")) {
+        return err;
     }
     party->self = job->view.self;
     err = leave_hand_over_history(job, party);

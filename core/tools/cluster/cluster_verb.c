@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
+#include "tools/cluster/cluster_room.h"
 #include <poll.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@ enum {
     JOB_PAUSE_MIN_MS = 200, /* between two looks */
     JOB_PAUSE_MAX_MS = 10000,
     JOB_LINE_MS = 5000, /* between lines of progress without a terminal */
+    JOB_UPDATE_BYTES = 1 << 20, /* a replica copies about so much at a time */
     JOB_PARTITION_BYTES =
         4096, /* the weight of an empty partition in the bar */
 };
@@ -108,6 +110,64 @@ enum err cluster_batch_end(struct cluster_batch *batch)
     return batch->err;
 }
 
+static bool cancel_selects(const struct topic_partition *p, int32_t from)
+{
+    return from < 0 ? topic_partition_is_moving(p)
+                    : broker_ids_have(p->removing, p->removing_count, from);
+}
+
+struct cluster_undo cluster_plan_cancel(struct cluster_verb *job, int32_t from)
+{
+    struct cluster_view *view = &job->view;
+    struct cluster_undo undo = {.from = from, .room = cluster_room_begin(view)};
+
+    cluster_view_measure(view);
+    for (size_t i = 0; i < view->partitions_count; i++) {
+        const struct topic_partition *p = view->partitions[i].is;
+        int32_t *old;
+        int32_t count = 0;
+
+        if (!cancel_selects(p, from)) {
+            continue;
+        }
+        old =
+            arena_array(&view->arena, (size_t)p->replicas_count, sizeof(*old));
+        for (int32_t j = 0; j < p->replicas_count; j++) {
+            if (!broker_ids_have(p->adding, p->adding_count, p->replicas[j])) {
+                old[count++] = p->replicas[j];
+            }
+        }
+        (void)cluster_room_add(&undo.room, &view->partitions[i], old, count);
+        undo.moves++;
+    }
+    return undo;
+}
+
+enum err cluster_cancel(struct cluster_verb *job, struct cluster_undo *undo)
+{
+    struct cluster_batch batch = {
+        .job = job,
+        .head = JSON_GROUP(JSON_WORD("verb", "cluster.move"),
+                           JSON_NUMBER("rate", 0))};
+    enum err err;
+
+    for (size_t i = 0; i < job->view.partitions_count; i++) {
+        if (cancel_selects(job->view.partitions[i].is, undo->from)) {
+            cluster_batch_add(&batch, &job->view.partitions[i],
+                              JSON_GROUP(JSON_ARRAY("from", JSON_NONE),
+                                         JSON_ARRAY("to", JSON_NONE)));
+        }
+    }
+    err = cluster_batch_end(&batch);
+    undo->moves -= batch.refused;
+    if (!err && job->is_json) {
+        JSON_ROW(stdout, JSON_WORD("kind", "cancelled"),
+                 JSON_NUMBER("moves", undo->moves),
+                 JSON_NUMBER("freed_bytes", undo->room.freed_bytes));
+    }
+    return err;
+}
+
 /* --- waiting --- */
 
 struct progress {
@@ -122,19 +182,23 @@ void cluster_left_add(struct cluster_left *left,
                       const struct cluster_view *view,
                       const struct cluster_partition *p)
 {
-    int32_t copies = 0;
-
     for (int32_t i = 0; i < topic_partition_target_count(p->is); i++) {
         int32_t id = p->is->replicas[i];
+        int64_t bytes = cluster_room_to_copy(p, id);
+        int64_t room = cluster_view_copy_room(view, id);
 
-        copies += !cluster_partition_is_in_sync(p, id);
+        left->bytes += bytes;
+        if (room >= 0 && room < MIN(bytes, (int64_t)JOB_UPDATE_BYTES) &&
+            broker_ids_have(p->is->adding, p->is->adding_count, id)) {
+            left->obstacle =
+                "a disk lacks room (see `tidemark cluster status`)";
+        }
         if (!brokers_is_live(view->state.brokers, id) &&
             brokers_is_staying(view->state.brokers, id)) {
             left->obstacle = "a broker is down";
         }
     }
     left->partitions++;
-    left->bytes += MAX(MAX(copies, 1) * p->bytes - p->copied_bytes, 0);
 }
 
 static const char *progress_text(struct arena *arena,

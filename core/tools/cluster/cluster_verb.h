@@ -6,7 +6,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "tools/cli/cli_private.h"
-#include "tools/cluster/cluster_view.h"
+#include "tools/cluster/cluster_room.h"
 
 /* Set cli.args; the rest begins as zero. */
 struct cluster_verb {
@@ -46,6 +46,20 @@ void cluster_batch_add(struct cluster_batch *batch,
                        struct json_member more);
 /* Sends the rest and returns batch->err. */
 MUST_USE enum err cluster_batch_end(struct cluster_batch *batch);
+
+/* Moves to take back. */
+struct cluster_undo {
+    int32_t from; /* only those that take a replica from this broker; -1: all */
+    size_t moves;
+    struct cluster_room room;
+};
+
+/* Measures the view, and counts these moves. */
+struct cluster_undo cluster_plan_cancel(struct cluster_verb *job, int32_t from);
+/* Lowers undo->moves by those that have ended meanwhile. With --json, it prints
+ * the result. */
+MUST_USE enum err cluster_cancel(struct cluster_verb *job,
+                                 struct cluster_undo *undo);
 
 /* The work that is left. */
 struct cluster_left {

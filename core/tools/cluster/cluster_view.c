@@ -111,7 +111,7 @@ enum err cluster_view_read(struct cluster_view *view, struct why *why)
 static void view_take_size(void *arg, const struct jsontree *row,
                            struct str text)
 {
-    const struct cluster_view *view = arg;
+    struct cluster_view *view = arg;
     struct cluster_partition *p =
         cluster_view_find(view, jsontree_member(row, "topic")->text,
                           jsontree_number(row, "partition"));
@@ -122,24 +122,61 @@ static void view_take_size(void *arg, const struct jsontree *row,
     if (p == NULL || bytes < 0) {
         return;
     }
+    if (p->replica_bytes == NULL) {
+        p->replica_bytes = arena_array(
+            &view->arena, (size_t)p->is->replicas_count, sizeof(int64_t));
+    }
+    for (int32_t i = 0; i < p->is->replicas_count; i++) {
+        if (p->is->replicas[i] == broker) {
+            p->replica_bytes[i] = bytes;
+        }
+    }
     if (broker == p->is->leader) {
         p->bytes = bytes;
-    } else if (!cluster_partition_is_in_sync(p, broker)) {
-        p->copied_bytes += bytes;
-        if (bytes > p->spare_bytes) {
-            p->spare_bytes = bytes;
-            p->spare_broker = broker;
-        }
+    } else if (!cluster_partition_is_in_sync(p, broker) &&
+               bytes > p->spare_bytes) {
+        p->spare_bytes = bytes;
+        p->spare_broker = broker;
+    }
+}
+
+static void view_take_room(void *arg, const struct jsontree *row,
+                           struct str text)
+{
+    const struct cluster_view *view = arg;
+    const struct brokers *brokers = view->state.brokers;
+    const struct broker *broker =
+        brokers_find(brokers, (int32_t)jsontree_number(row, "broker_id"));
+
+    (void)text;
+    if (broker != NULL) {
+        view->copy_rooms[broker - brokers->items] =
+            jsontree_number(row, "copy_room_bytes");
     }
 }
 
 void cluster_view_measure(struct cluster_view *view)
 {
-    for (size_t i = 0; i < view->partitions_count; i++) {
-        view->partitions[i].copied_bytes = 0;
+    int32_t count = view->state.brokers->count;
+
+    view->copy_rooms =
+        arena_array(&view->arena, (size_t)count, sizeof(int64_t));
+    for (int32_t i = 0; i < count; i++) {
+        view->copy_rooms[i] = -1;
     }
     (void)!ask(view->folder, STR_LIT("{\"verb\":\"live.partitions\"}"),
                view_take_size, view, NULL);
+    (void)!ask(view->folder, STR_LIT("{\"verb\":\"live.disks\"}"),
+               view_take_room, view, NULL);
+}
+
+int64_t cluster_view_copy_room(const struct cluster_view *view, int32_t id)
+{
+    const struct broker *broker = brokers_find(view->state.brokers, id);
+
+    return broker == NULL || view->copy_rooms == NULL
+               ? -1
+               : view->copy_rooms[broker - view->state.brokers->items];
 }
 
 void cluster_view_close(struct cluster_view *view)

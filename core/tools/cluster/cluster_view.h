@@ -22,10 +22,10 @@ struct cluster_partition {
     int32_t index;
     const struct topic_partition *is;
     /* Set by cluster_view_measure(). */
-    int64_t bytes;        /* on the leader */
-    int64_t copied_bytes; /* on replicas that are not in sync, together */
-    int64_t spare_bytes;  /* on the largest of those replicas */
-    int32_t spare_broker; /* which has it, if spare_bytes is above 0 */
+    int64_t bytes;          /* on the leader */
+    int64_t *replica_bytes; /* in the order of is->replicas; NULL: all are 0 */
+    int64_t spare_bytes;    /* on the largest replica that is not in sync */
+    int32_t spare_broker;   /* which has it, if spare_bytes is above 0 */
 };
 
 /* Zero with a folder is valid. */
@@ -42,15 +42,19 @@ struct cluster_view {
     struct state state;
     struct cluster_partition *partitions; /* sorted; without lanes */
     size_t partitions_count;
-    struct arena arena; /* until the next read; callers may use it */
+    int64_t *copy_rooms; /* private */
+    struct arena arena;  /* until the next read; callers may use it */
 };
 
 /* Reads the view, or replaces it. After an error it may still be loaded, with
  * a state that can be out of date.
  * Errors: those of ask_sync() and db_load(). */
 MUST_USE enum err cluster_view_read(struct cluster_view *view, struct why *why);
-/* Asks all brokers for the sizes of partitions. Unknown sizes stay 0. */
+/* Asks all brokers for the sizes of partitions, and for their free space.
+ * Unknown sizes stay 0. */
 void cluster_view_measure(struct cluster_view *view);
+/* The bytes that moves may still write to this broker; -1: unknown. */
+int64_t cluster_view_copy_room(const struct cluster_view *view, int32_t id);
 void cluster_view_close(struct cluster_view *view);
 
 /* All false if the broker is not in the quorum. */

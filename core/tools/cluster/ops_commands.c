@@ -89,7 +89,7 @@ static const struct args_option cluster_join_options[] = {
 };
 
 static const struct args_option cluster_leave_options[] = {
-    {"force", NULL, "accept fewer replicas than a topic asks for"},
+    {"force", NULL, "accept too few replicas, or too little disk space"},
     CLI_CHANGE,
     CLUSTER_TIMEOUT,
     CLI_JSON,

@@ -36,11 +36,16 @@ static void consequences_take(void *arg, const struct jsontree *row,
 {
     struct consequences_answer *answer = arg;
     struct str warning = jsontree_member(row, "warning")->text;
+    struct consequence *last;
 
     (void)text;
     if (warning.len > 0) {
         plan_judge_add(&answer->found, jsontree_member(row, "topic")->text,
                        warning, answer->arena);
+        last = &answer->found.items[answer->found.count - 1];
+        last->freed_bytes =
+            MAX(jsontree_number(row, "freed_bytes"), INT64_C(0));
+        last->held_bytes = MAX(jsontree_number(row, "held_bytes"), INT64_C(0));
     }
 }
 
@@ -83,7 +88,7 @@ void consequences_print(const struct consequences *found)
 
         if (ask_is_in_job()) {
             JSON_ROW(stdout, JSON_TEXT("topic", at->topic),
-                     JSON_TEXT("warning", at->text));
+                     JSON_TEXT("warning", at->text), CONSEQUENCE_SPACE(at));
         } else if (at->topic.len > 0) {
             print_warning(arena_printf(&arena, "topic %s: %s", at->topic.ptr,
                                        at->text.ptr)

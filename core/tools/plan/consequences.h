@@ -8,6 +8,12 @@
 #include "config/plan/plan_judge.h"
 #include "tools/cli/cli.h"
 
+/* The JSON members for the disk space of a struct consequence. */
+#define CONSEQUENCE_SPACE(at)                                                  \
+    JSON_IF((at)->freed_bytes + (at)->held_bytes > 0,                          \
+            JSON_NUMBER("freed_bytes", (at)->freed_bytes),                     \
+            JSON_NUMBER("held_bytes", (at)->held_bytes))
+
 /* Judges the change in this process, or by a job if the broker is on another
  * machine. If that fails, the one warning names the risk and the reason.
  * risk: "this may delete records". In the arena of args. */

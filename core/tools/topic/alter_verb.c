@@ -158,14 +158,30 @@ static enum err alter_partitions(struct client *client, struct str topic,
     return err;
 }
 
+static void alter_print_json(struct str topic, const struct consequences *found,
+                             bool is_dry)
+{
+    struct consequence sum = {0};
+
+    for (size_t i = 0; i < found->count; i++) {
+        if (str_eq(found->items[i].topic, topic)) {
+            sum.freed_bytes += found->items[i].freed_bytes;
+            sum.held_bytes += found->items[i].held_bytes;
+        }
+    }
+    JSON_ROW(stdout, JSON_TEXT(is_dry ? "would_alter" : "altered", topic),
+             CONSEQUENCE_SPACE(&sum));
+}
+
 static void alter_print(struct str topic, const struct alter *alter,
+                        const struct consequences *found,
                         const struct args *args)
 {
     bool is_dry = args_has(args, "dry-run");
     const char *comma = ": ";
 
     if (args_has(args, "json")) {
-        JSON_ROW(stdout, JSON_TEXT(is_dry ? "would_alter" : "altered", topic));
+        alter_print_json(topic, found, is_dry);
         return;
     }
     fputs(is_dry ? "would alter topic \"" : "altered topic \"", stdout);
@@ -325,7 +341,7 @@ int topic_verb_alter(const struct args *args)
     for (size_t i = 0; i < count; i++) {
         if (is_dry || cli_check(&cli, alter_send(cli.client, topics[i], &alter,
                                                  false, &cli.why))) {
-            alter_print(topics[i], &alter, args);
+            alter_print(topics[i], &alter, &found, args);
         }
     }
     if (is_dry) {

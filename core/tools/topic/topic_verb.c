@@ -15,6 +15,8 @@
 #include "wire/delete_topics.h"
 #include "tools/plan/consequences.h"
 #include "tools/cli/empty_list.h"
+#include "tools/topic/freed.h"
+#include "base/map.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -207,8 +209,39 @@ int topic_verb_list(const struct args *args)
     return cli_end(&cli);
 }
 
+static void topic_verb_tell_deleted(const struct args *args, struct str name,
+                                    struct freed freed)
+{
+    bool is_dry = args_has(args, "dry-run");
+
+    if (args_has(args, "json")) {
+        JSON_ROW(
+            stdout, JSON_TEXT(is_dry ? "would_delete" : "deleted", name),
+            JSON_IF(freed.is_known, JSON_NUMBER("freed_bytes", freed.bytes)));
+    } else {
+        topic_verb_name(is_dry ? "would delete topic \"" : "deleted topic \"",
+                        name);
+        puts(freed_text(&freed, args->arena));
+    }
+}
+
+/* Gives the struct freed of each operand, by its name. */
+static struct map topic_verb_measure(struct cli *cli)
+{
+    struct map sizes = {0};
+
+    for (size_t i = 0; i < cli->args->operand_count; i++) {
+        struct str name = str_of(cli->args->operands[i]);
+        struct freed *freed = ARENA_NEW(cli->args->arena, struct freed);
+
+        *freed = freed_by_deletion(cli, name);
+        (void)map_put(&sizes, name, freed);
+    }
+    return sizes;
+}
+
 /* Sends one request for all topics, and reports each that fails. */
-static enum err topic_verb_delete_run(struct cli *cli)
+static enum err topic_verb_delete_run(struct cli *cli, const struct map *sizes)
 {
     const struct args *args = cli->args;
     struct delete_topics_response response;
@@ -243,11 +276,11 @@ static enum err topic_verb_delete_run(struct cli *cli)
         } else if (failed) {
             cli_check(cli, client_topic_error(failed, topic->name,
                                               topic->error_message, &cli->why));
-        } else if (args_has(args, "json")) {
-            JSON_ROW(stdout, JSON_TEXT("deleted", topic->name));
         } else {
-            topic_verb_name("deleted topic \"", topic->name);
-            fputc('\n', stdout);
+            const struct freed *freed = map_find(sizes, topic->name);
+
+            topic_verb_tell_deleted(args, topic->name,
+                                    freed == NULL ? (struct freed){0} : *freed);
         }
     }
     return err;
@@ -322,12 +355,7 @@ static enum err topic_verb_preview(struct cli *cli, struct str name)
                        "topic \"%s\" has views: first delete %.*s", name.ptr,
                        STR_ARG(views));
     }
-    if (args_has(args, "json")) {
-        JSON_ROW(stdout, JSON_TEXT("would_delete", name));
-    } else {
-        topic_verb_name("would delete topic \"", name);
-        fputc('\n', stdout);
-    }
+    topic_verb_tell_deleted(args, name, freed_by_deletion(cli, name));
     return ERR_NONE;
 }
 
@@ -355,7 +383,10 @@ int topic_verb_delete(const struct args *args)
     } else if (cli_require_terminal(&cli,
                                     "this deletes records for good, and ") &&
                cli_open_client(&cli) && topic_verb_agree(&cli)) {
-        cli_check(&cli, topic_verb_delete_run(&cli));
+        struct map sizes = topic_verb_measure(&cli);
+
+        cli_check(&cli, topic_verb_delete_run(&cli, &sizes));
+        map_fini(&sizes);
     }
     return cli_end(&cli);
 }

@@ -13,6 +13,8 @@
 #include "wire/delete_records.h"
 #include "tools/plan/consequences.h"
 #include "base/memtext.h"
+#include "tools/topic/freed.h"
+#include "base/units.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
@@ -32,7 +34,9 @@ struct trim {
     struct place before; /* what --before says */
     int64_t *first;
     int64_t *end;
-    int64_t *keep; /* the first offset that stays */
+    int64_t *keep;  /* the first offset that stays */
+    int64_t *start; /* that the leader has answered; -1: none */
+    struct freed *freed;
     int64_t records;
     struct trim_limit *limits;
     size_t limits_count;
@@ -109,9 +113,17 @@ static enum err trim_check(struct trim *trim, struct why *why)
                            trim->end[i], trim->keep[i]);
         }
         trim->keep[i] = MAX(MIN(trim->keep[i], limit), trim->first[i]);
+        trim->start[i] = -1;
         trim->records += trim->keep[i] - trim->first[i];
     }
     return ERR_NONE;
+}
+
+static struct freed *trim_measure(struct trim *trim, const int64_t *keep)
+{
+    return freed_by_trim(&trim->cli, trim->topic->name,
+                         (int32_t)MAX(trim->partition, INT64_C(0)), keep,
+                         trim->topic->partitions_count);
 }
 
 static enum err trim_plan(struct trim *trim, struct why *why)
@@ -134,6 +146,7 @@ static enum err trim_plan(struct trim *trim, struct why *why)
     trim->first = arena_array(arena, count, sizeof(*trim->first));
     trim->end = arena_array(arena, count, sizeof(*trim->end));
     trim->keep = arena_array(arena, count, sizeof(*trim->keep));
+    trim->start = arena_array(arena, count, sizeof(*trim->start));
     err = place_find(trim->cli.client, trim->topic, PLACE_FIRST, trim->first,
                      arena, why);
     /* The end last: records that are written meanwhile lie below it. */
@@ -145,17 +158,21 @@ static enum err trim_plan(struct trim *trim, struct why *why)
         err = place_find(trim->cli.client, trim->topic, PLACE_END, trim->end,
                          arena, why);
     }
-    return err ? err : trim_check(trim, why);
+    err = err ? err : trim_check(trim, why);
+    if (!err) {
+        trim->freed = trim_measure(trim, trim->keep);
+    }
+    return err;
 }
 
 /* Records are counted by offsets, as `topic describe` does. */
 static void trim_show(struct trim *trim, FILE *out)
 {
     struct arena *arena = trim->arena;
-    struct print_table table = {
-        .arena = arena,
-        .titles = {"PARTITION", "FIRST", "NEW FIRST", "END", "DELETES"},
-        .columns = 5};
+    struct print_table table = {.arena = arena,
+                                .titles = {"PARTITION", "FIRST", "NEW FIRST",
+                                           "END", "DELETES", "FREES"},
+                                .columns = trim->freed[0].is_known ? 6 : 5};
 
     for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
         struct str cells[] = {
@@ -163,11 +180,44 @@ static void trim_show(struct trim *trim, FILE *out)
             print_number(arena, trim->first[i]),
             print_number(arena, trim->keep[i]),
             print_number(arena, trim->end[i]),
-            print_number(arena, trim->keep[i] - trim->first[i])};
+            print_number(arena, trim->keep[i] - trim->first[i]),
+            str_of(trim->freed[i].is_known
+                       ? units_size_about(arena, trim->freed[i].bytes)
+                       : "-")};
 
         print_table_add(&table, cells);
     }
     print_table_out(&table, out);
+}
+
+/* Only whole files free space, so this names the trim that would free them. */
+static void trim_advise(struct trim *trim)
+{
+    const struct freed *freed = trim->freed;
+    struct arena *arena = trim->arena;
+    int64_t held_bytes = 0;
+    int32_t count = 0;
+    int32_t most = 0;
+
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        held_bytes += freed[i].held_bytes;
+        count += freed[i].held_bytes > 0;
+        most = freed[i].held_bytes > freed[most].held_bytes ? i : most;
+    }
+    if (count == 0 || args_has(trim->cli.args, "json")) {
+        return;
+    }
+    fflush(stdout);
+    fprintf(stderr,
+            "note: %s stay on disk, in files that also have newer records. "
+            "`tidemark topic trim %s --partition %" PRId32 " --before %" PRId64
+            "` would delete %s more record%s, and free %s%s\n",
+            units_size_about(arena, held_bytes), trim->cli.args->operands[0],
+            trim->topic->partitions[most].partition_index, freed[most].held_end,
+            print_number(arena, freed[most].held_end - trim->keep[most]).ptr,
+            freed[most].held_end - trim->keep[most] == 1 ? "" : "s",
+            units_size_about(arena, freed[most].held_bytes),
+            count > 1 ? "; --json has this offset for each partition" : "");
 }
 
 static struct mirror_config trim_ask_mirror(struct trim *trim)
@@ -244,10 +294,17 @@ static bool trim_agree(struct trim *trim)
 
     if (cli_must_ask(&trim->cli)) {
         trim_show(trim, stderr);
+        trim_advise(trim);
         trim_warn(trim);
     }
     return cli_agree(&trim->cli, "nothing was deleted", question.ptr);
 }
+
+#define TRIM_SPACE(freed)                                                      \
+    JSON_IF((freed).is_known, JSON_NUMBER("freed_bytes", (freed).bytes),       \
+            JSON_NUMBER("held_bytes", (freed).held_bytes),                     \
+            JSON_NUMBER_OR_NULL("held_until",                                  \
+                                (freed).held_end > 0 ? (freed).held_end : -1))
 
 static void trim_tell(struct trim *trim, int32_t i, int64_t first)
 {
@@ -258,13 +315,38 @@ static void trim_tell(struct trim *trim, int32_t i, int64_t first)
         JSON_ROW(stdout, JSON_TEXT("topic", trim->topic->name),
                  JSON_NUMBER("partition", partition),
                  JSON_NUMBER("first_offset", first),
-                 JSON_NUMBER("deleted", deleted));
+                 JSON_NUMBER("deleted", deleted), TRIM_SPACE(trim->freed[i]));
         return;
     }
     printf("partition %" PRId32 ": deleted %.*s record%s, the first offset is "
-           "%" PRId64 " now\n",
+           "%" PRId64 " now%s\n",
            partition, STR_ARG(print_number(trim->arena, deleted)),
-           deleted == 1 ? "" : "s", first);
+           deleted == 1 ? "" : "s", first,
+           freed_text(&trim->freed[i], trim->arena));
+}
+
+/* Records that arrived after the plan can keep a file that it counted. */
+static void trim_report(struct trim *trim)
+{
+    struct freed *planned = trim->freed;
+    bool has_deleted = false;
+
+    trim->freed = trim_measure(trim, trim->start);
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        struct freed *now = &trim->freed[i];
+        int64_t gone = planned[i].stored_bytes - now->stored_bytes + now->bytes;
+
+        now->bytes = now->held_bytes > 0 && planned[i].held_bytes == 0
+                         ? MAX(gone, INT64_C(0))
+                         : planned[i].bytes;
+        if (trim->start[i] >= 0) {
+            trim_tell(trim, i, trim->start[i]);
+            has_deleted = true;
+        }
+    }
+    if (has_deleted) {
+        trim_advise(trim);
+    }
 }
 
 /* --dry-run */
@@ -272,6 +354,7 @@ static void trim_preview(struct trim *trim)
 {
     if (!args_has(trim->cli.args, "json")) {
         trim_show(trim, stdout);
+        trim_advise(trim);
         return;
     }
     for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
@@ -280,7 +363,8 @@ static void trim_preview(struct trim *trim)
                              trim->topic->partitions[i].partition_index),
                  JSON_NUMBER("first_offset", trim->keep[i]),
                  JSON_NUMBER("end_offset", trim->end[i]),
-                 JSON_NUMBER("would_delete", trim->keep[i] - trim->first[i]));
+                 JSON_NUMBER("would_delete", trim->keep[i] - trim->first[i]),
+                 TRIM_SPACE(trim->freed[i]));
     }
 }
 
@@ -291,7 +375,7 @@ static void trim_answer(struct trim *trim, int32_t i,
     enum err err = client_error(part->error_code);
 
     if (!err) {
-        trim_tell(trim, i, part->low_watermark);
+        trim->start[i] = part->low_watermark;
         return;
     }
     (void)why_set(
@@ -366,6 +450,7 @@ static enum err trim_run(struct trim *trim, struct why *why)
     }
     if (!err && trim->records == 0) {
         fputs("there is nothing to delete\n", stderr);
+        trim_advise(trim);
         return ERR_NONE;
     }
     if (err || !trim_agree(trim)) {
@@ -376,6 +461,7 @@ static enum err trim_run(struct trim *trim, struct why *why)
             err = trim_ask(trim, trim->topic->partitions[i].leader_id, why);
         }
     }
+    trim_report(trim);
     return err;
 }
 

@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 import time
+from unittest.mock import ANY
 
 import pytest
 
@@ -44,7 +45,7 @@ def test_a_topic_from_its_creation_to_its_end(cli, topic):
     assert "say --yes" in cli.run("topic", "delete", topic, code=2)
     cli.run("topic", "describe", topic)  # it is still there
     assert cli.run("topic", "delete", topic, "--yes") == (
-        f'deleted topic "{topic}"\n')
+        f'deleted topic "{topic}"; this frees 77 bytes\n')
     assert cli.run("topic", "delete", topic, "--yes", code=1) == (
         f'tidemark: topic "{topic}" does not exist\n')
     cli.run("topic", "delete", topic, "--yes", "--if-present")
@@ -119,13 +120,14 @@ def test_a_terminal_is_asked_before_records_go(cli, topic, said, code):
     cli.run("produce", topic, *"abcde", "--partition", "1")
     status, out, err = on_a_terminal(
         cli, said, "topic", "trim", topic, "--before", "-2")
-    rows = [line.split() for line in err.splitlines()[:3]]
-    assert rows == [["PARTITION", "FIRST", "NEW", "FIRST", "END", "DELETES"],
-                    ["0", "0", "0", "0", "0"], ["1", "0", "3", "5", "3"]]
+    rows = [" ".join(line.split()) for line in err.splitlines()[:3]]
+    assert rows[0] == "PARTITION FIRST NEW FIRST END DELETES FREES"
+    assert rows[1:] == ["0 0 0 0 0 0 bytes", "1 0 3 5 3 0 bytes"]
+    assert "--partition 1 --before 5` would delete 2 more records" in err
     assert f'delete 3 records of topic "{topic}"' in err
     assert status == code
     assert out == ("" if code else "partition 1: deleted 3 records, the first "
-                   "offset is 3 now\n")
+                   "offset is 3 now; this frees no disk space\n")
     assert first_offsets(cli, topic) == [0, 0 if code else 3]
 
 
@@ -142,7 +144,8 @@ def test_records_are_trimmed_by_offset_and_by_time(cli, topic):
     assert "say --yes" in trim("5", code=2)
     assert first_offsets(cli, topic) == [0, 0], "nobody has agreed"
     assert json.loads(trim("2", "--partition", "1", "--yes", "--json")) == {
-        "topic": topic, "partition": 1, "first_offset": 2, "deleted": 2}
+        "topic": topic, "partition": 1, "first_offset": 2, "deleted": 2,
+        "freed_bytes": 0, "held_bytes": ANY, "held_until": 10}
     trim("2023-11-14T22:13:24Z", "--yes")  # the time of the fifth one
     assert first_offsets(cli, topic) == [4, 4]
     assert trim("3", "--yes") == "", "these are gone already"

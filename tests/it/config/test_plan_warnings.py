@@ -52,8 +52,8 @@ def test_the_plan_counts_the_records_that_retention_then_deletes(site):
     assert losses(site) == {"old": (100, 100, {"billing": 70}),
                             "mixed": (60, 0, {}), "reset": (100, 100, {}),
                             "large": (6, 6, {"audit": 4})}
-    assert ("warning: this would delete 100 records at the next retention "
-            "check; not read by the group billing (70)\n") in site.apply()[0]
+    assert ("warning: this would delete 100 records at once; not read by the "
+            "group billing (70); this frees ") in site.apply()[0]
     for topic, count in ("old", 0), ("reset", 0), ("large", 12), ("mixed", 100):
         wait_for_records(site, topic, count)
 

@@ -80,12 +80,14 @@ def test_a_user_makes_each_change_and_is_its_author(shop):
     assert rows(ann, "topic.trim", topic=topic, before="-1", partition=0,
                 dry_run=True) == [{
                     "topic": topic, "partition": 0, "first_offset": 2,
-                    "end_offset": 3, "would_delete": 2}, {
+                    "end_offset": 3, "would_delete": 2, "freed_bytes": 0,
+                    "held_bytes": 85, "held_until": 3}, {
                     "topic": topic, "warning": "this would delete 2 records"}]
     assert calls.look_up(ann, topic, -2)[0] == 0
     (trimmed,) = rows(ann, "topic.trim", topic=topic, before="-1")
     assert (trimmed["deleted"], calls.look_up(ann, topic, -2)[0]) == (2, 2)
-    assert rows(ann, "topic.delete", topic=topic) == [{"deleted": topic}]
+    assert rows(ann, "topic.delete", topic=topic) == [
+        {"deleted": topic, "freed_bytes": 85}]
 
     changes = select(shop.boss, "select name, new_value, by_principal from "
                      f"topic_history where topic = '{topic}'")
@@ -207,7 +209,7 @@ def test_the_command_line_lists_configs_and_previews_a_trim(shop):
     calls.create(shop.boss, "preview")
     calls.append(shop.boss, "preview", batch([b"a", b"b"]))
     out = shop.run("topic", "trim", "preview", "--before", "end", "--dry-run")
-    assert out.splitlines()[1].split() == ["0", "0", "2", "2", "2"]
+    assert out.splitlines()[1].split() == "0 0 2 2 2 77 bytes".split()
     assert calls.look_up(shop.boss, "preview", -2)[0] == 0
     trim = "topic", "trim", "preview", "--before", "end", "--yes", "--limit"
     for limit, first in ("1=2", 0), ("0=1", 1), ("0=9", 2):

@@ -30,8 +30,8 @@ static struct balance make(struct shape s, uint64_t *seed, struct arena *arena)
         for (int32_t j = 0; j < count; j++) {
             ids[j] = (first + j) % s.used;
         }
-        b.partitions[i] = (struct balance_partition){
-            .replicas = ids, .replicas_count = count, .bytes = 10};
+        b.partitions[i] = (struct balance_partition){.replicas = ids,
+                                                     .replicas_count = count};
     }
     return b;
 }
@@ -57,7 +57,6 @@ static void check(struct balance *b, bool has_one_factor, struct arena *arena)
         p->replicas = p->target;
     }
     assert_int_equal(copies, gained);
-    assert_int_equal(b->bytes, 10 * copies);
     balance_plan(b, arena);
     assert_int_equal(b->changed_count, 0);
     for (int32_t i = 0; i < b->brokers_count * b->brokers_count; i++) {

@@ -197,6 +197,17 @@ function trimPosition() {
   return { choice, slot, before: () => chosen.before() };
 }
 
+/** Only whole log files free space. @param {Row[]} rows of a dry run */
+function trimSpace(rows) {
+  if (rows[0].freed_bytes === undefined) return false;
+  /** @param {string} key */
+  const sum = (key) => rows.reduce((bytes, row) => bytes + Number(row[key] ?? 0), 0);
+  const [most] = [...rows].sort((a, b) => Number(b.held_bytes ?? 0) - Number(a.held_bytes ?? 0));
+  return h("p", `It frees ${format.bytes(sum("freed_bytes"))}.`, sum("held_bytes") > 0 &&
+    ` ${format.bytes(sum("held_bytes"))} stay in files that also have newer records. Offset ${most.held_until} would free` +
+    ` those of partition ${most.partition}.`);
+}
+
 /** @param {Row[]} rows of a dry run that would delete something @param {HTMLElement[]} warnings */
 function trimPreview(rows, warnings) {
   if (rows.length === 0) return notice({}, "No record is before this position, so there is nothing to delete.");
@@ -204,6 +215,7 @@ function trimPreview(rows, warnings) {
   return [
     warnings,
     h("p", h("strong", `This deletes ${format.plural(total, "record")} in ${format.plural(rows.length, "partition")}.`), " It cannot be undone."),
+    trimSpace(rows),
     plainTable([
       { key: "partition", label: "Partition" },
       { key: "first_offset", label: "New first offset", numeric: true },

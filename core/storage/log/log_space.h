@@ -1,0 +1,33 @@
+/* log_space.h - the disk space that a deletion frees, and how soon.
+ *
+ * Only whole segments free space. When an operator deletes records, the log
+ * closes its active segment so that it can go too, and removes the files
+ * without file_delete_delay_ms. */
+#ifndef LOG_LOG_SPACE_H
+#define LOG_LOG_SPACE_H
+
+#include "storage/log/log.h"
+
+struct log_space {
+    int64_t bytes;       /* of all segments */
+    int64_t freed_bytes; /* of those that have only deleted records */
+    int64_t held_bytes;  /* of the one that has deleted and remaining records */
+    int64_t held_end;    /* a trim to this offset frees it; 0: there is none */
+};
+
+/* Any loop, within one turn. The effect of a trim to this offset. */
+struct log_space log_space_after(struct log *log, int64_t offset);
+/* Any loop. volume_copy_room() of the log's volume. */
+int64_t log_space_for_copies(const struct log *log);
+
+/* Owner loop, before log_raise_start(). */
+void log_space_note_trim(struct log *log, int64_t offset);
+/* Owner loop, before log_configure(). Returns whether the config lowers the
+ * retention, which should then run at once. */
+bool log_space_note_config(struct log *log, const struct log_config *config);
+/* Owner loop. Whether one of the two has asked for space a moment ago. */
+bool log_space_is_wanted(const struct log *log);
+/* Owner loop. How long the files of a segment stay, if it is dropped now. */
+int64_t log_space_delay_ms(const struct log *log);
+
+#endif

@@ -1,0 +1,193 @@
+"""Moves and mirrors leave the last space of a disk to producers, and each
+remedy of the status works on small volumes."""
+import os
+
+import pytest
+
+import calls
+from cluster import until
+from mirrors import setting
+from placing import create_on, moves, place, reassign
+from records import batch
+from reports import rows, status
+from volumes import BYTES, MadeUp, fill
+
+MIB = 1 << 20
+HEADROOM = BYTES * 15 // 100
+PIECE = 500_000
+
+
+def start(cluster, *nodes):
+    """Each broker gets a volume of 64 MiB; returns them by id."""
+    volumes = {node.id: MadeUp(node.disk) for node in cluster}
+    for node in nodes or cluster:
+        node.spawn(**volumes[node.id].start)
+    for node in nodes or cluster:
+        assert node.serves(), node.told()
+    cluster.wait_brokers()
+    return volumes
+
+
+def write(cluster, topic, pieces, index=0):
+    for _ in range(pieces):
+        cluster.produce(topic, [os.urandom(PIECE)], index)
+
+
+def wait_problem(node, cause):
+    return until(f"the problem {cause}", lambda: next(
+        (p for p in status(node)["problem"] if p.get("cause") == cause), None))
+
+
+def wait_clean(node):
+    until("no problem", lambda: not status(node)["problem"])
+
+
+def test_a_leave_that_does_not_fit_is_refused_waits_and_is_taken_back(
+        new_cluster):
+    cluster = new_cluster(4)
+    volumes, one = start(cluster), cluster[1]
+    place(cluster, "big", [4, 1, 2], [4, 2, 3], [4, 3, 1])
+    place(cluster, "other", [1, 2, 3])
+    for index in range(3):
+        write(cluster, "big", 24, index)
+    for n in 1, 2, 3:
+        fill(volumes[n], but=HEADROOM + 3 * MIB)
+
+    leave = "cluster", "leave", 4
+    (plan,) = rows(one, *leave, "--dry-run", status=1)
+    assert plan["bytes"] // PIECE == 72
+    assert {row["broker"]: (row["copied_bytes"] // PIECE,
+                            row["freed_bytes"] // PIECE,
+                            row["lacking_bytes"] > 0)
+            for row in plan["disks"]} == {
+                1: (24, 0, True), 2: (24, 0, True), 3: (24, 0, True),
+                4: (0, 72, False)}
+    refused = one.cli(*leave, "--yes", status=1)
+    assert "Broker 2 copies 11.4 MiB, and has room for" in refused.stdout
+    assert "do not fit on brokers 1,2,3" in refused.stderr
+    assert not moves(one)
+
+    one.cli(*leave, "--yes", "--force", "--timeout", "1s", status=1)
+    until("all moves wait", lambda: sum(
+        p.get("cause") == "no_room" for p in status(one, 0)["problem"]) == 3)
+    assert all(volumes[n].left() > HEADROOM - MIB for n in (1, 2, 3))
+    assert "a disk lacks room" in one.cli(
+        *leave, "--yes", "--force", "--timeout", "1s", status=1).stderr
+    write(cluster, "other", 6)  # into the space that the moves have left
+    cluster.wait_in_sync("other")
+    remedy = "`tidemark cluster join 4`"
+    assert remedy in wait_problem(one, "no_room")["remedy"]
+
+    fill(volumes[2], but=2 * MIB)
+    full = wait_problem(one, "full")
+    assert "unfinished moves take" in full["text"] and remedy in full["remedy"]
+    assert "Took back 3 moves" in one.cli("cluster", "join", 4).stdout
+    wait_clean(one)
+    write(cluster, "other", 1)
+    assert not moves(one)
+    assert len(cluster.read("big", 1)) == 24
+
+
+def test_a_move_continues_when_there_is_room_and_members_never_wait(
+        new_cluster):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    create_on(one, "t", [1])
+    create_on(one, "member", [1, 2, 3])
+    write(cluster, "t", 8)
+    cluster[2].stop()
+    write(cluster, "member", 4)
+    fill(volumes[2], but=HEADROOM - MIB)
+    start(cluster, cluster[2])
+    cluster.wait_in_sync("member")
+
+    assert reassign(one, "t", [1, 2]) == 0
+    problem = wait_problem(one, "no_room")
+    assert "1 moving partition waits" in problem["text"]
+    assert "`tidemark cluster balance --cancel`" in problem["remedy"]
+    one.cli("cluster", "balance", "--cancel", "--yes")
+    wait_clean(one)
+
+    assert reassign(one, "t", [2]) == 0
+    wait_problem(one, "no_room")
+    (volumes[2].seen / "filler").unlink()
+    until("the move ends", lambda: not moves(one))
+    wait_clean(one)
+    assert len(cluster.read("t")) == 8
+
+
+def test_balance_and_plan_count_their_bytes(new_cluster):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    place(cluster, "t", [1], [1], [1])
+    for index in range(3):
+        write(cluster, "t", 4, index)
+    fill(volumes[3], but=HEADROOM + 3 * MIB // 2)
+    refused = one.cli("cluster", "balance", "--yes", status=1)
+    assert "Broker 1 frees 3.8 MiB." in refused.stdout
+    assert "do not fit on broker 3:" in refused.stderr and not moves(one)
+
+    assert reassign(one, "t", [3]) == 0
+    wait_problem(one, "no_room")
+    (cancel,) = rows(one, "cluster", "balance", "--cancel", "--dry-run")
+    assert (cancel["moving"], cancel["freed_bytes"] > 0) == (1, True)
+    (volumes[3].seen / "filler").unlink()
+    until("the move ends", lambda: not moves(one))
+
+    cluster.configure(
+        "topics = { t = { partitions = 3, replication_factor = 3 } }")
+    assert "this copies 11.4 MiB" in one.cli("plan", status=None).stdout
+
+
+def test_a_new_broker_without_room_can_be_removed(new_cluster):
+    cluster = new_cluster()
+    one, two, three = cluster
+    cluster.configure(peers=[one, two])
+    volumes = start(cluster, one, two)
+    cluster.create("t")
+    write(cluster, "t", 8)
+    fill(volumes[3], but=HEADROOM + 4 * MIB)
+    cluster.configure()
+    for node in one, two:
+        node.reload()
+    start(cluster, three)
+    assert "`tidemark cluster leave 3`" in wait_problem(one,
+                                                        "no_room")["remedy"]
+    one.cli("cluster", "leave", 3, "--yes")
+    assert not moves(one)
+    write(cluster, "t", 1)
+
+
+def test_a_mirror_leaves_room_for_local_producers(new_cluster):
+    source, copy = new_cluster(1).start(), new_cluster(1)
+    source.create("t")
+    write(source, "t", 24)
+    copy.configure(setting(source.bootstrap))
+    fill(MadeUp(copy[1].disk), but=HEADROOM + 8 * MIB)
+    volume = start(copy)[1]
+    problem = wait_problem(copy[1], "no_room")
+    assert "1 mirrored partition waits" in problem["text"]
+    write(copy, copy.create("local"), 6)
+    (volume.seen / "filler").unlink()
+    until("all is copied", lambda: len(copy.read("t")) == 24)
+
+
+@pytest.mark.parametrize("remedy", ["trim", "retention"])
+def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    cluster.create("t", **{"retention.ms": "-1"})
+    for _ in range(12):
+        cluster.produce("t", [os.urandom(PIECE)], timestamp=1000)
+    for volume in volumes.values():
+        fill(volume, but=2 * MIB)
+    wait_problem(one, "full")
+    words = {"trim": ("trim", "t", "--before", "end", "--yes"),
+             "retention": ("alter", "t", "--config", "retention.ms=1d")}
+    (told,) = rows(one, "topic", *words[remedy])
+    assert told["freed_bytes"] // PIECE == 36
+    until("the space is free", lambda: all(
+        volume.left() > 7 * MIB for volume in volumes.values()), seconds=40)
+    with cluster.leader("t").connect() as connection:
+        until("it takes records", lambda: calls.produce(
+            connection, "t", batch([b"x"]))["ErrorCode"] == 0)
