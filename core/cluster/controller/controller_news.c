@@ -207,6 +207,9 @@ static struct str controller_news_reason(const struct controller *controller,
     struct str text = STR_LIT("waiting for a majority of the cluster");
     const char *joint = ": no answer from";
 
+    if (quorum.leader_id >= 0 && !membership_is_voter(controller->membership)) {
+        return STR_LIT("waiting until the controller gives it a vote");
+    }
     if (quorum.leader_id >= 0) {
         return controller->boot.replay_wait != NULL
                    ? str_of(controller->boot.replay_wait)
