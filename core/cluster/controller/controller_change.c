@@ -5,7 +5,7 @@
  * intake.c, in a cluster by way of forward.c -> the quorum -> the state ->
  * controller_change_applied(): waits for the logs -> change->done.
  *
- * While another program holds SQLite's lock, rows wait in memory; beyond
+ * Rows wait in memory until SQLite has written them; beyond
  * BACKLOG_BYTES_MAX changes are refused. A close waits for the changes under
  * way and refuses new ones. */
 #include "cluster/controller/controller_private.h"
@@ -150,6 +150,20 @@ static enum err controller_change_encode(struct controller_change *change,
                           &change->item.bytes);
 }
 
+static const char *controller_change_explain_backlog(const struct meta *meta)
+{
+    if (meta_postponed(meta) == ERR_BUSY) {
+        return "another program holds its lock (an open \"begin immediate\" of "
+               "a sqlite3 shell?)";
+    }
+    if (meta_postponed(meta) == ERR_FULL) {
+        return "its disk is full; free some space there";
+    }
+    return "they have come faster than this broker can write them. Try again "
+           "in a moment; if this lasts, `tidemark cluster status` shows "
+           "whether its disk is slow";
+}
+
 /* Makes the bytes of the command, or refuses. */
 static enum err controller_change_prepare(struct controller_change *change)
 {
@@ -160,10 +174,8 @@ static enum err controller_change_prepare(struct controller_change *change)
         return ERR_STOPPING;
     }
     if (meta_backlog_bytes(meta) > BACKLOG_BYTES_MAX) {
-        return why_set(
-            &change->why, ERR_BUSY,
-            "meta.db takes no changes: another program holds its "
-            "lock (an open \"begin immediate\" of a sqlite3 shell?)");
+        return why_set(&change->why, ERR_BUSY, "meta.db takes no changes: %s",
+                       controller_change_explain_backlog(meta));
     }
     err = controller_change_expect(change);
     if (err == ERR_NONE && change->prepare != NULL) {

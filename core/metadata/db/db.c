@@ -379,6 +379,11 @@ size_t db_backlog_bytes(const struct db *db)
            (db->working ? rows_bytes(&db->writing.rows) : 0);
 }
 
+enum err db_postponed(const struct db *db)
+{
+    return db->postponed;
+}
+
 /* The disk thread: one row. */
 
 static int db_bind(sqlite3_stmt *statement, const struct row *row)
@@ -753,10 +758,10 @@ static void db_postpone(struct db *db)
         env_soon(db->env, &db->soon);
         return;
     }
-    if (!db->postponed) {
+    if (db->postponed == ERR_NONE) {
         trace(TRACE_WARN, "%s; trying again, nothing is lost", db->why.text);
-        db->postponed = true;
     }
+    db->postponed = db->err;
     env_timer_set(db->env, &db->retry, DB_RETRY_MS);
 }
 
@@ -780,9 +785,9 @@ static void db_ran(struct work *work)
         db_postpone(db);
         return;
     }
-    if (db->postponed) {
+    if (db->postponed != ERR_NONE) {
         trace(TRACE_INFO, "\"%s\" takes changes again", db->path);
-        db->postponed = false;
+        db->postponed = ERR_NONE;
     }
     db->working = false;
     if (db->err != ERR_NONE) {

@@ -37,7 +37,7 @@ struct db {
     struct work work;
     bool working;
     bool failed;               /* nothing is written any more */
-    bool postponed;            /* said so, trying again */
+    enum err postponed;        /* see db_postponed() */
     void (*closed)(void *arg); /* NULL: not closing */
     void *closed_arg;
 

@@ -187,6 +187,11 @@ size_t meta_backlog_bytes(const struct meta *meta)
     return db_backlog_bytes(meta->db);
 }
 
+enum err meta_postponed(const struct meta *meta)
+{
+    return db_postponed(meta->db);
+}
+
 void meta_checkpoint(struct meta *meta, struct db_checkpoint *checkpoint)
 {
     db_checkpoint(meta->db, checkpoint);
