@@ -65,14 +65,19 @@ static bool listener_admits(struct net *net,
         atomic_load_explicit(&net->connections, memory_order_relaxed);
 
     if (open >= limits->connections) {
-        trace_gated(&here->refusals, now, REFUSALS_A_SECOND,
-                    "refused a connection: %u are open (limits.connections)",
-                    open);
+        net->refusals.at_ms[NET_REFUSAL_LIMIT] = now;
+        trace_gated(
+            &here->refusals, now, REFUSALS_A_SECOND,
+            "refused a connection: %u are open (limits.connections, but "
+            "at most half of ulimit -n)",
+            open);
         return false;
     }
     *is_counted = peers_key_of(address, key);
     if (*is_counted &&
         !peers_add(&net->peers, key, limits->connections_per_ip)) {
+        net->refusals.at_ms[NET_REFUSAL_ADDRESS] = now;
+        peers_print_host(address, net->refusals.address);
         trace_gated(&here->refusals, now, REFUSALS_A_SECOND,
                     "refused a connection: its address has %u open "
                     "(limits.connections_per_ip)",
@@ -145,10 +150,11 @@ struct conn *net_adopt(struct net *net, int fd, uint32_t listener,
 static void listener_refuse_one(struct listener *listener)
 {
     struct net *net = listener->net;
+    int64_t now = env_now_ms(net->loops[0].env);
     int fd;
 
-    trace_gated(&net->loops[0].refusals, env_now_ms(net->loops[0].env),
-                REFUSALS_A_SECOND,
+    net->refusals.at_ms[NET_REFUSAL_DESCRIPTORS] = now;
+    trace_gated(&net->loops[0].refusals, now, REFUSALS_A_SECOND,
                 "refused a connection: no descriptors are left (raise "
                 "ulimit -n, or lower limits.connections)");
     net->refused++;

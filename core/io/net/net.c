@@ -295,6 +295,15 @@ void net_count_connections(const struct net *net, uint64_t *accepted,
     *refused = net->refused;
 }
 
+struct net_refusals net_refusals(const struct net *net)
+{
+    struct net_refusals refusals = net->refusals;
+
+    must(net_is_at_home(net));
+    refusals.limit = net->options.limits.connections;
+    return refusals;
+}
+
 /* A look at one loop; frees itself there. */
 struct net_look {
     struct mail mail;

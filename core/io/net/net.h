@@ -60,6 +60,23 @@ uint32_t net_connections(const struct net *net);
 void net_count_connections(const struct net *net, uint64_t *accepted,
                            uint64_t *refused);
 
+/* Why a listener closes a connection at once. */
+enum net_refusal {
+    NET_REFUSAL_LIMIT,       /* limits.connections */
+    NET_REFUSAL_ADDRESS,     /* limits.connections_per_ip */
+    NET_REFUSAL_DESCRIPTORS, /* the process or the machine has none left */
+    NET_REFUSALS,
+};
+
+struct net_refusals {
+    int64_t at_ms[NET_REFUSALS]; /* the last one, by env_now_ms(); 0: none */
+    char address[64];            /* of the last NET_REFUSAL_ADDRESS */
+    uint32_t limit;              /* of all connections */
+};
+
+/* On loop 0. */
+struct net_refusals net_refusals(const struct net *net);
+
 /* A connection, for reports. Times are milliseconds since 1970. */
 struct net_connection {
     uint64_t id;          /* of no other connection in this run */

@@ -70,6 +70,7 @@ struct net {
     struct peers peers; /* loop 0 */
     uint64_t accepted;  /* connections; loop 0, as the next */
     uint64_t refused;
+    struct net_refusals refusals; /* without the limit */
     bool turns_away;              /* see net_turn_away() */
     _Atomic uint32_t connections; /* admitted and not gone, of all loops */
     int64_t grace_ms;

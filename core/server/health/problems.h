@@ -12,6 +12,7 @@
 
 struct issuer;
 struct lag_report;
+struct net;
 struct plugin_manager;
 struct queue_survey;
 struct repair;
@@ -28,6 +29,7 @@ struct problems_options {
     struct controller *controller;
     struct replicas *replicas;
     struct replica_manager *replica_manager;
+    struct net *net; /* NULL: it is closed */
     struct scrub *scrub;
     struct issuer *issuer; /* of tokens; NULL: none */
     struct repair *repair;
@@ -54,6 +56,7 @@ enum problem_kind {
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
     PROBLEM_DISK,        /* it is full, slow or saturated, or it blocks */
     PROBLEM_STALL,       /* a loop has stalled for another reason */
+    PROBLEM_CONNECTIONS, /* a limit has just refused some */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
     PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
@@ -135,6 +138,7 @@ void problems_find_damage(struct problems *problems);
 void problems_find_disk(struct problems *problems);
 void problems_find_space(struct problems *problems); /* a part of that one */
 void problems_find_stall(struct problems *problems);
+void problems_find_refused_connections(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);
 void problems_find_mirrors(struct problems *problems);

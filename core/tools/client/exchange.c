@@ -285,6 +285,28 @@ static enum err exchange_versions(struct connection *connection,
     return err;
 }
 
+/* TLS and ApiVersions, on a connection that is new. */
+static enum err exchange_greet(struct connection *connection, struct why *why)
+{
+    const struct credentials *credentials = connection->credentials;
+    enum err err = ERR_NONE;
+
+    if (credentials_use_tls(credentials)) {
+        err = connection_start_tls(connection, why);
+    }
+    if (err == ERR_CLOSED) {
+        err = mismatch_explain(connection, MISMATCH_HANDSHAKE, why);
+    }
+    err = err ? err : exchange_versions(connection, why);
+    /* The source of a mirror may be another product. */
+    if (err == ERR_CLOSED && (credentials == NULL || !credentials->is_mirror)) {
+        return why_set(
+            why, err, "%s closed the connection at once: " EXCHANGE_TURNED_AWAY,
+            connection->address);
+    }
+    return err;
+}
+
 static enum err exchange_open(struct connection *connection, struct why *why)
 {
     enum err err;
@@ -292,15 +314,7 @@ static enum err exchange_open(struct connection *connection, struct why *why)
     connection_close(connection);
     connection->dials++;
     err = connection_dial(connection, why);
-    if (!err && credentials_use_tls(connection->credentials)) {
-        err = connection_start_tls(connection, why);
-        if (err == ERR_CLOSED) {
-            return mismatch_explain(connection, MISMATCH_HANDSHAKE, why);
-        }
-    }
-    if (!err) {
-        err = exchange_versions(connection, why);
-    }
+    err = err ? err : exchange_greet(connection, why);
     if (!err && credentials_use_sasl(connection->credentials)) {
         err = login_run(connection, why);
     }

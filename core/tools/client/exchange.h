@@ -79,4 +79,11 @@ MUST_USE enum err exchange_finish(struct exchange *x, struct why *why);
  * request. id: borrowed. */
 void exchange_set_default_id(const char *id);
 
+/* What follows "closes connections at once" in a message. */
+#define EXCHANGE_TURNED_AWAY                                                   \
+    "a broker does that at limits.connections, limits.connections_per_ip or "  \
+    "ulimit -n, and while it waits for its cluster; a proxy does it when its " \
+    "broker is down. See the broker's log, or run `tidemark cluster status "   \
+    "--data FOLDER` on its machine"
+
 #endif

@@ -579,12 +579,35 @@ struct str doctor_read_address(struct doctor *doctor, char *folder)
     return is_read ? arena_str(&doctor->arena, local.text) : STR_NULL;
 }
 
+/* Returns whether a broker of the folder's cluster refuses connections. */
+static bool doctor_tell_refusals(struct doctor *doctor, const char *folder)
+{
+    struct cluster_view view = {.folder = folder};
+    const struct cluster_problem *at = NULL;
+    bool refuses = false;
+    struct why why;
+
+    (void)!cluster_view_read(&view, &why);
+    if (view.is_loaded) {
+        at = cluster_health_problems(&view);
+    }
+    for (; at != NULL; at = at->next) {
+        if (str_eq(at->kind, STR_LIT("connections"))) {
+            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text,
+                        at->remedy);
+            refuses = true;
+        }
+    }
+    cluster_view_close(&view);
+    return refuses;
+}
+
 void doctor_find_server(struct doctor *doctor, char *folder)
 {
     struct str address = doctor_read_address(doctor, folder);
     struct arena *arena = &doctor->arena;
 
-    if (!str_is_null(address)) {
+    if (!str_is_null(address) && !doctor_tell_refusals(doctor, folder)) {
         doctor_tell(
             doctor, "server", DOCTOR_OK,
             arena_printf(arena,

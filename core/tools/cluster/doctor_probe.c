@@ -56,7 +56,7 @@ static enum doctor_kind probe_know(const uint8_t first[PROBE_BYTES])
 
 enum doctor_kind doctor_probe(struct connection *connection, int answer_ms)
 {
-    enum doctor_kind kind = DOCTOR_SILENT;
+    enum doctor_kind kind = DOCTOR_CLOSING;
 
     for (size_t i = 0; i < ARRAY_COUNT(probe_greetings); i++) {
         uint8_t first[PROBE_BYTES] = {0};
@@ -76,7 +76,9 @@ enum doctor_kind doctor_probe(struct connection *connection, int answer_ms)
         if (found < DOCTOR_STRANGER || err == ERR_CANCELLED) {
             return found;
         }
-        kind = MIN(kind, found);
+        if (found != DOCTOR_SILENT || err != ERR_CLOSED) {
+            kind = MIN(kind, found);
+        }
     }
     return kind;
 }

@@ -11,6 +11,7 @@ enum doctor_kind {
     DOCTOR_SSH,
     DOCTOR_STRANGER, /* it says something else */
     DOCTOR_SILENT,
+    DOCTOR_CLOSING, /* it closes every connection without a word */
 };
 
 /* Greets as a Kafka client, then as others, until the server is known by its

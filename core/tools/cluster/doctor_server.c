@@ -123,7 +123,32 @@ static const struct {
          "check that it is a Kafka broker; if it is, its output "
          "says what it waits for, unless it is paused or blocked by its disk. "
          "It may log that this command has tried HTTP and TLS"},
+    [DOCTOR_CLOSING] = {"the server closes connections at once",
+                        EXCHANGE_TURNED_AWAY},
 };
+
+static void place_tell_kind(struct place *place, enum doctor_kind kind)
+{
+    place_problem(place, str_of(place_strangers[kind].text),
+                  str_of(place_strangers[kind].remedy));
+}
+
+/* A greeting or a request has failed. */
+static void place_tell_failure(struct place *place, enum err err,
+                               const struct why *why, const char *remedy)
+{
+    struct connection *connection = &place->reach.connection;
+
+    connection_close(connection);
+    if (err == ERR_CLOSED && connection_dial(connection, NULL) == ERR_NONE &&
+        doctor_probe(connection, place->doctor->answer_ms) == DOCTOR_CLOSING) {
+        place_tell_kind(place, DOCTOR_CLOSING);
+    } else {
+        place_problem(place,
+                      arena_str(&place->doctor->arena, str_of(why->text)),
+                      str_of(remedy));
+    }
+}
 
 /* Whether a Kafka broker is there; if not, says what it is. */
 static bool place_is_kafka(struct place *place)
@@ -132,8 +157,7 @@ static bool place_is_kafka(struct place *place)
         doctor_probe(&place->reach.connection, place->doctor->answer_ms);
 
     if (kind != DOCTOR_KAFKA) {
-        place_problem(place, str_of(place_strangers[kind].text),
-                      str_of(place_strangers[kind].remedy));
+        place_tell_kind(place, kind);
     }
     return kind == DOCTOR_KAFKA;
 }
@@ -153,9 +177,9 @@ static bool place_ask(struct place *place, struct metadata_response *response)
         err = EXCHANGE_ASK(metadata, &x, &request, response, &why);
     }
     if (err) {
-        place_problem(place, arena_str(x.arena, str_of(why.text)),
-                      STR_LIT("the output of the broker says more; it may want "
-                              "a login, which --profile gives this command"));
+        place_tell_failure(place, err, &why,
+                           "the output of the broker says more; it may want "
+                           "a login, which --profile gives this command");
     }
     return err == ERR_NONE;
 }
@@ -360,11 +384,12 @@ static void listener_look(struct place *place,
 {
     struct arena *arena = &place->doctor->arena;
     struct why why = {""};
+    enum err err = listener_greet(&place->reach.connection, listener, &why);
 
-    if (listener_greet(&place->reach.connection, listener, &why)) {
-        place_problem(place, arena_str(arena, str_of(why.text)),
-                      STR_LIT("check `advertise` and `tls` of this listener; "
-                              "the output of the broker may say more"));
+    if (err) {
+        place_tell_failure(place, err, &why,
+                           "check `advertise` and `tls` of this listener; "
+                           "the output of the broker may say more");
     } else if (place->reach.open == 0) {
         doctor_tell(place->doctor, place->check, DOCTOR_OK,
                     arena_printf(

@@ -292,7 +292,7 @@ static void what_is_no_broker_is_named(void **state)
         {{.words = STR_LIT("\025\003\003\0\002\002\050")}, "speaks TLS"},
         {{.words = STR_LIT("-ERR unknown command\r\n")}, "something else"},
         {{.is_silent = true}, "says nothing"},
-        {{.words = STR_LIT("")}, "says nothing"},
+        {{.words = STR_LIT("")}, "closes connections at once"},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
