@@ -30,14 +30,14 @@ static const struct args_command mirror_table[] = {
      .operands = "NAME [TOPIC...]",
      .operands_min = 1,
      .operands_max = ARGS_ANY,
-     .about =
-         "Stops copying topics, and makes them writable. This cannot be "
-         "undone.\nWithout topics, it promotes all topics of the mirror."
-         "\n\nStop the producers and consumers at the source first. The "
-         "command watches the\nsource for 5 s. It changes nothing and "
-         "exits with 1 if it finds lag, writes,\nan open transaction or "
-         "an active group.\n\nWith --dry-run it is a drill, which also lists "
-         "what readers would lack here.",
+     .about = "Stops copying topics, and makes them writable. This cannot be "
+              "undone.\nWithout topics, it promotes all topics of the mirror."
+              "\n\nStop the producers and consumers at the source first. The "
+              "command watches the\nsource for 5 s. It changes nothing and "
+              "exits with 1 if it finds lag, writes,\nan open transaction, "
+              "an active group, or a group that would skip records.\n\nWith "
+              "--dry-run it is a drill, which also lists "
+              "what readers would lack here.",
      .example = "tidemark mirror promote old orders payments",
      OPTIONS(mirror_promote_options),
      .run = mirror_verb_promote},

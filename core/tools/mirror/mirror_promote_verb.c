@@ -193,8 +193,11 @@ static bool promote_agree(struct promote *p)
         }
     }
     if (p->is_forced) {
-        puts("Records that are not copied yet will be missing, also those that "
-             "the source got\nafter that time. Open transactions are aborted.");
+        puts(
+            "Records that are not copied yet will be missing, also those that "
+            "the source got\nafter that time. Open transactions are aborted. "
+            "Groups and queues repeat the\n"
+            "records that they have read there since; that number is unknown.");
         promote_report_lacks(&p->cli, &p->chosen, NULL);
     }
     return args_has(p->cli.args, "dry-run") ||

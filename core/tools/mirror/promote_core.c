@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/map.h"
+#include "base/shell_word.h"
 #include "metadata/model/pipeline_core.h"
 
 struct judge {
@@ -89,6 +90,23 @@ static void promote_judge_topic(struct judge *p, struct str topic,
     }
 }
 
+/* Without members here, its own offsets may be left from a trial. */
+static const char *promote_explain_skip(const struct judge *p,
+                                        const struct jsontree *row)
+{
+    return arena_printf(
+               p->arena,
+               "has its own offsets here, and would skip %lld records that it "
+               "has not read at the source; if that was a trial, run `tidemark "
+               "group delete %s --topic %s` here; if the group has moved here, "
+               "start its consumers here, or delete it at the source",
+               (long long)jsontree_number(row, "skips"),
+               shell_word(p->arena, promote_get_text(p, row, "id"), "GROUP")
+                   .ptr,
+               promote_get_text(p, row, "read").ptr)
+        .ptr;
+}
+
 static void promote_judge_group(struct judge *p, const struct jsontree *row)
 {
     const struct jsontree *before = map_find(&p->before, promote_key(p, row));
@@ -110,6 +128,9 @@ static void promote_judge_group(struct judge *p, const struct jsontree *row)
                 : "still commits at the source; stop the topic's producers";
     } else if (!jsontree_member(row, "is_copied")->whole) {
         reason = "has offsets that are not copied yet; try again";
+    } else if (jsontree_number(row, "skips") > 0 &&
+               !jsontree_member(row, "runs_here")->whole) {
+        reason = promote_explain_skip(p, row);
     } else {
         return;
     }

@@ -144,11 +144,68 @@ static void report_lacking_pipelines(struct cli *cli, const struct map *chosen,
     map_fini(&known);
 }
 
+/* How a group's offsets here differ from its progress at the source; null: they
+ * do not. */
+static struct str report_gap(struct arena *arena, const struct jsontree *row)
+{
+    long long skips = jsontree_number(row, "skips");
+    long long repeats = jsontree_number(row, "repeats");
+
+    if (jsontree_member(row, "kept_own")->whole) {
+        return skips <= 0 && repeats <= 0
+                   ? STR_NULL
+                   : arena_printf(
+                         arena,
+                         "keeps its own offsets: it skips %lld records that "
+                         "are unread at the source, and repeats %lld",
+                         skips, repeats);
+    }
+    if (jsontree_member(row, "may_repeat")->whole) {
+        return STR_LIT("may run finished jobs again; the source does not tell "
+                       "how many (Kafka does from 4.2 on)");
+    }
+    return repeats <= 0
+               ? STR_NULL
+               : arena_printf(arena, "will run up to %lld finished jobs again",
+                              repeats);
+}
+
+/* Returns the number of its warnings. */
+static int report_gaps(struct arena *arena, const struct map *chosen,
+                       const struct jsontree *check)
+{
+    int count = 0;
+
+    for (const struct jsontree *at = jsontree_member(check, "groups")->first;
+         at != NULL; at = at->next) {
+        struct str topic = jsontree_bytes(at, "topic", arena);
+        struct str gap = report_gap(arena, at);
+        const char *remedy =
+            jsontree_member(at, "kept_own")->whole
+                ? "that is right if the group has moved here; otherwise give "
+                  "it the source's offsets with `tidemark group reset`"
+                : "drain the queue at the source; if no job is open there and "
+                  "this remains, run `tidemark group reset --to end` after the "
+                  "promotion, before producers start";
+
+        if (!str_is_null(gap) && map_find(chosen, topic) != NULL) {
+            print_field(stdout,
+                        arena_printf(arena, "warning: %s: \"%s\" %s", topic.ptr,
+                                     jsontree_bytes(at, "group", arena).ptr,
+                                     gap.ptr));
+            printf("\n  -> %s\n", remedy);
+            count++;
+        }
+    }
+    return count;
+}
+
 void promote_report_lacks(struct cli *cli, const struct map *chosen,
                           const struct jsontree *check)
 {
     struct arena *arena = cli->args->arena;
     struct mirror_problems warnings = {0};
+    int gaps = check != NULL ? report_gaps(arena, chosen, check) : 0;
     int count = 0;
     struct str name;
     void *status;
@@ -176,7 +233,7 @@ void promote_report_lacks(struct cli *cli, const struct map *chosen,
     if (check != NULL) {
         report_lacking_pipelines(cli, chosen, check, &count);
     }
-    if (check != NULL && count == 0 && warnings.first == NULL) {
+    if (check != NULL && count + gaps == 0 && warnings.first == NULL) {
         puts("Readers would lack nothing that the mirror can compare.");
     }
     mirror_problems_fini(&warnings);

@@ -18,6 +18,7 @@ static void round_compare(struct round *round, struct json *rows)
     /* Before the ends, which must be the newest part of a check. */
     if (round->is_check) {
         round_find_lacks(round);
+        round_list_own_groups(round);
     }
     round_find_ends(round);
     for (int32_t i = 0; i < round->metadata.brokers_count; i++) {
@@ -82,6 +83,7 @@ static void round_run(struct round *round, int64_t asked)
     memtext_free(&lacks);
     memtext_free(&resumed);
     map_fini(&round->by_name);
+    map_fini(&round->active_here);
     map_fini(&round->views);
     arena_reset(&round->arena);
     round->topics = NULL;

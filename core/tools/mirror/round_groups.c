@@ -103,6 +103,32 @@ struct list_groups_response *round_list_groups(struct round *round)
     return lists;
 }
 
+void round_list_own_groups(struct round *round)
+{
+    struct list_groups_response list;
+    struct why why;
+
+    if (group_state_list(round->local, CLIENT_ANY, &round->arena, &list,
+                         &why)) {
+        return; /* then no group counts as moved */
+    }
+    for (int32_t i = 0; i < list.groups_count; i++) {
+        if (!str_eq(list.groups[i].group_state, STR_LIT("Empty"))) {
+            (void)map_put(&round->active_here, list.groups[i].group_id, round);
+        }
+    }
+}
+
+void round_count_gap(struct round_standing *it, int64_t ours, int64_t theirs)
+{
+    int64_t *sum = ours > theirs ? &it->skips : &it->repeats;
+
+    /* A pipeline that has run here has its own output too. */
+    if (ours >= 0 && theirs >= 0 && str_is_null(pipeline_of_group(it->group))) {
+        *sum += MIN(MAX(ours, theirs) - MIN(ours, theirs), INT64_MAX - *sum);
+    }
+}
+
 /* The topic with this name, or the one that this view shows; or NULL. */
 static struct round_topic *round_resolve(const struct round *round,
                                          struct str name)
@@ -171,7 +197,7 @@ enum round_verdict {
 static enum round_verdict
 round_copy_offset(struct round *round, const struct described_group *here,
                   const struct round_topic *topic,
-                  const struct group_partition *part,
+                  const struct group_partition *part, struct round_standing *it,
                   struct offset_commit_request_topic *commit)
 {
     const struct group_partition *ours =
@@ -185,6 +211,8 @@ round_copy_offset(struct round *round, const struct described_group *here,
 
     if (ours != NULL && ours->committed >= 0 &&
         ours->leader_epoch != MIRROR_OFFSET_EPOCH) {
+        round_count_gap(it, ours->committed,
+                        MIN(part->committed, MAX(end, ours->committed)));
         return ours->committed < offset ? ROUND_OWN_BEHIND : ROUND_OWN;
     }
     if (part->committed < 0) {
@@ -258,12 +286,14 @@ static void round_warn_of_split(struct round *round, struct round_topic *topic,
             .severity = MIRROR_WARNING,
             .cause = "own_offsets",
             .subject = group,
-            .text = arena_printf(
-                        arena,
-                        "group \"%s\" has its own offsets here, so the mirror "
-                        "no longer copies its progress from the source",
-                        group)
-                        .ptr,
+            .text =
+                arena_printf(
+                    arena,
+                    "group \"%s\" has its own offsets here, so the mirror "
+                    "no longer copies its progress from the source; here "
+                    "it would skip %" PRId64 " and repeat %" PRId64 " records",
+                    group, it->skips, it->repeats)
+                    .ptr,
             .remedy = arena_printf(
                           arena,
                           "if that was a trial, stop it, run `tidemark group "
@@ -296,7 +326,13 @@ void round_note_standing(struct round *round, struct round_topic *topic,
                 JSON_TEXT("offsets", arena_printf(arena, "%" PRIx64, it->hash)),
                 JSON_BOOL("is_pending", it->is_pending),
                 JSON_BOOL("is_copied", !it->is_behind),
-                JSON_BOOL("kept_own", it->is_own)));
+                JSON_BOOL("kept_own", it->is_own), JSON_TEXT("id", it->group),
+                JSON_TEXT("read", it->read),
+                JSON_BOOL("runs_here",
+                          map_find(&round->active_here, it->group) != NULL),
+                JSON_NUMBER("skips", it->skips),
+                JSON_NUMBER("repeats", it->repeats),
+                JSON_BOOL("may_repeat", it->may_repeat)));
     }
 }
 
@@ -325,7 +361,7 @@ static void round_copy_topic(struct round *round, struct round_group *group,
                              part->err);
         } else if (part->index >= 0 &&
                    part->index < topic->source->partitions_count) {
-            has[round_copy_offset(round, &group->ours->state, topic, part,
+            has[round_copy_offset(round, &group->ours->state, topic, part, &it,
                                   &commit)] = true;
         }
         /* A pipeline is no client that one can stop. While it works, its

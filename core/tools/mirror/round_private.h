@@ -73,7 +73,8 @@ struct round {
     struct round_topic *topics;
     size_t topics_count;
     struct map by_name;
-    struct map views; /* struct round_view, by name */
+    struct map active_here; /* a set: our groups with members, in a check */
+    struct map views;       /* struct round_view, by name */
 };
 
 /* Adds a copy of the warning, unless the list has one like it. */
@@ -110,6 +111,8 @@ void round_report_topic(struct round *round, struct round_topic *topic,
 
 /* The groups of each broker of the source, in the order of `metadata`. */
 struct list_groups_response *round_list_groups(struct round *round);
+/* Fills active_here. */
+void round_list_own_groups(struct round *round);
 /* Copies the offsets of one broker's groups. It needs the ends. */
 void round_copy_groups(struct round *round, int32_t node,
                        const struct list_groups_response *listed);
@@ -134,7 +137,15 @@ struct round_standing {
     bool is_behind;
     bool is_own;   /* it has committed here */
     bool is_split; /* and yet it is further at the source, or works there */
+    /* The records between its offsets here and at the source. */
+    int64_t skips;
+    int64_t repeats;
+    bool may_repeat; /* the source does not tell how many jobs are finished */
 };
+
+/* Counts one partition in which the group continues at `ours`, although it has
+ * reached `theirs` at the source. */
+void round_count_gap(struct round_standing *it, int64_t ours, int64_t theirs);
 
 /* Adds its row to a check, and its warning to the topic. */
 void round_note_standing(struct round *round, struct round_topic *topic,

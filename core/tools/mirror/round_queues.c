@@ -1,5 +1,6 @@
 /* round_queues.c - copies the progress of share groups: their start offsets,
- * and from a Tidemark also the finished ranges above them.
+ * and from a Tidemark also the finished ranges above them. A queue that is
+ * drained at Kafka starts at the end.
  *
  * A job that the source may not have finished stays open. So it may run twice,
  * but it is never skipped. */
@@ -80,6 +81,37 @@ static bool queues_may_diverge(const struct round_topic *topic, int32_t index)
                                           their_epoch > our_epoch));
 }
 
+/* Kafka's start offset is only a lower bound (KAFKA-19922), but its lag counts
+ * the unfinished jobs (KIP-1226). So without lag, all jobs are finished up to
+ * the end that this round has read before it asked. */
+static struct describe_share_group_offsets_response_partition
+queues_correct(const struct round *round,
+               struct describe_share_group_offsets_response_partition in,
+               int64_t end)
+{
+    if (!round->is_tidemark && in.lag == 0) {
+        in.start_offset = MAX(in.start_offset, end);
+    }
+    return in;
+}
+
+/* Counts the finished jobs above the start, for a source without ranges. */
+static void queues_count_finished(
+    const struct round_topic *topic,
+    const struct describe_share_group_offsets_response_partition *in,
+    struct round_standing *it)
+{
+    int64_t end = topic->at[ROUND_END][in->partition_index];
+    int64_t start =
+        MAX(in->start_offset, topic->at[ROUND_FIRST][in->partition_index]);
+
+    if (in->lag < 0) {
+        it->may_repeat |= start < end;
+    } else if (start < end && in->lag < end - start) {
+        round_count_gap(it, start, end - in->lag);
+    }
+}
+
 static void queues_copy_partition(
     struct round *round, const struct round_topic *topic,
     const struct describe_share_group_offsets_response_partition *in,
@@ -98,9 +130,14 @@ static void queues_copy_partition(
     if (ours != NULL && ours->start_offset >= 0 &&
         ours->leader_epoch != MIRROR_OFFSET_EPOCH) {
         it->is_own = true;
+        round_count_gap(it, ours->start_offset,
+                        MIN(in->start_offset, MAX(end, ours->start_offset)));
         it->is_split |= !str_is_null(it->member) ||
                         ours->start_offset < MIN(in->start_offset, our_end);
         return;
+    }
+    if (!round->has_ranges) {
+        queues_count_finished(topic, in, it);
     }
     if (our_end < 0 || queues_may_diverge(topic, in->partition_index)) {
         it->is_behind = true;
@@ -142,8 +179,11 @@ queues_copy_topic(struct round *round, struct round_queue *queue,
                          client_error(part->error_code));
         if (part->error_code == 0 && part->start_offset >= 0 && index >= 0 &&
             index < topic->source->partitions_count) {
+            struct describe_share_group_offsets_response_partition theirs =
+                queues_correct(round, *part, topic->at[ROUND_END][index]);
+
             queues_copy_partition(
-                round, topic, part,
+                round, topic, &theirs,
                 map_find(&queue->ours, queues_key(round, it.read, index)), &it,
                 &out);
         }

@@ -429,3 +429,22 @@ def test_a_share_group_keeps_its_start_offset(kafka, copies):
             "and offset = 2").stdout)
         with share.Member(copy[1].bootstrap, "mail", topic) as worker:
             assert share.offsets(worker.take(3)) == [2, 3, 4]
+
+
+def test_a_drained_queue_runs_no_job_again(kafka, copies):
+    """Kafka's start offset stays at 0 here, but its lag is exact."""
+    topic, copy = kafka.create("drained"), copies[0][1]
+    kafka.produce(topic, [b"job"] * 20)
+    for group, unfinished in ("done", 0), ("busy", 3):
+        with kafka.connect() as connection:
+            share.configure(connection, group, start="earliest")
+        with share.Member(kafka.bootstrap, group, topic) as worker:
+            worker.acknowledge(worker.take(20)[unfinished:])
+    told = until("the promotion", lambda: (done := copy.cli(
+        "mirror", "promote", "old", topic, "--yes",
+        status=None)).returncode == 0 and done.stdout)
+    assert '"done"' not in told
+    assert '"busy" will run up to 17 finished jobs again' in told
+    copies[0].produce(topic, [b"new"])
+    with share.Member(copy.bootstrap, "done", topic) as worker:
+        assert share.offsets(worker.take(1)) == [20]

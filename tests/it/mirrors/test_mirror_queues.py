@@ -6,6 +6,7 @@ import share
 from mirror_round import check
 from mirrors import Site, setting
 from proxy import Proxy
+from share_calls import alter
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -47,6 +48,39 @@ def test_the_waiting_jobs_run_after_a_promotion(tmp_path, start_broker):
     standby.broker.restart()
     assert waiting_jobs(standby, 14) == [
         i for i in range(21) if i not in finished]
+
+
+def test_queues_of_kafka(tmp_path, start_broker):
+    """The source answers as Kafka does: it has no ranges, its start offset
+    stays before the last fetch, and its lag is exact or missing."""
+    lags = {"mail": 0, "busy": 5, "old": -1}
+    main = Site(tmp_path / "main", start_broker, JOBS % "earliest")
+    main.send("jobs", *range(20))
+    with main.connect() as raw:
+        for group in lags:
+            assert alter(raw, group, 8, topic="jobs") == 0
+
+    def hide_level(answer):
+        answer["SupportedFeatures"] = answer["FinalizedFeatures"] = []
+
+    def set_lag(answer):
+        for group in answer["Groups"]:
+            group["Topics"][0]["Partitions"][0]["Lag"] = lags[group["GroupId"]]
+
+    with Proxy(main.bootstrap, answers={
+            "ApiVersions": hide_level,
+            "DescribeShareGroupOffsets": set_lag}) as proxy:
+        standby = Site(tmp_path / "standby", start_broker,
+                       setting(proxy.bootstrap))
+        standby.mirrored("jobs", state="copying", lag=0)
+        told = standby.run("mirror", "promote", "old", "--yes")
+    assert '"busy" will run up to 7 finished jobs again' in told
+    assert '"old" may run finished jobs again' in told
+    assert '"mail"' not in told and "lack nothing" not in told
+    standby.send("jobs", "new")
+    assert waiting_jobs(standby, 1) == [20]
+    with share.Member(standby.bootstrap, "busy", "jobs") as worker:
+        assert sorted(share.offsets(worker.take(13))) == list(range(8, 21))
 
 
 def test_a_reset_follows_until_the_queue_works_here(tmp_path, start_broker):

@@ -79,7 +79,7 @@ def test_promote_names_each_reason_and_changes_nothing(source, copy_of):
         producer.init()
         producer.send("open", b"v")
         join(raw, "g\n\x1b", "read")
-        assert calls.commit(here, "early", "calm", 3) == 0
+        assert calls.commit(here, "early", "calm", 1) == 0
         for group in "early", "late":
             assert calls.commit(raw, group, "calm", 1) == 0
         whole = pool.submit(copy.run, *PROMOTE, code=1)
@@ -102,6 +102,30 @@ def test_promote_names_each_reason_and_changes_nothing(source, copy_of):
     source.send("calm", "late")
     assert "after the promotion" in until(lambda: problems(copy))[0]
     copy.send("calm", "new")
+
+
+def test_promote_counts_the_records_that_own_offsets_skip(source, copy_of):
+    copy = copy_of("tried", "moved")
+    with (source.connect() as there, copy.connect() as here,
+          concurrent.futures.ThreadPoolExecutor(1) as pool):
+        for group, topic, ours, theirs in (
+                ("g", "tried", 3, 1), ("g", "moved", 0, 2),
+                ("runs", "moved", 3, 0)):
+            assert calls.commit(here, group, topic, ours) == 0
+            assert calls.commit(there, group, topic, theirs) == 0
+        join(here, "runs", "moved")
+        moved = pool.submit(copy.run, *PROMOTE, "moved")
+        told = copy.run(*PROMOTE, "tried", code=1)
+    assert '"g" has its own offsets here, and would skip 2 records' in told
+    for gap in ('"g" keeps its own offsets: it skips 0 records that are unread '
+                "at the source, and repeats 2",
+                '"runs" keeps its own offsets: it skips 3 ', "Promoted 1 topic"):
+        assert gap in moved.result()
+    assert "lack nothing" not in moved.result()
+    copy.run(*told.split("run `tidemark ")[1].split("`")[0].split(), "--yes")
+    assert "lack nothing" in copy.run(*PROMOTE, "tried")
+    assert len(copy.run("consume", "tried", "--group", "g",
+                        "--to", "end").split()) == 2
 
 
 def test_force_needs_neither_source_nor_setting(source, copy_of):
