@@ -4,6 +4,7 @@
 
 #include "tools/backup/restore.h"
 #include "tools/backup/tree.h"
+#include "base/escape.h"
 #include "base/must.h"
 #include "metadata/db/db.h"
 #include "cluster/quorum/offline.h"
@@ -249,7 +250,36 @@ void recover_free(struct recovery *r)
     arena_reset(&r->arena);
 }
 
-enum err recover_restored(const char *folder, int32_t node_id, struct why *why)
+static void recover_note_readers(struct recovery *r, const struct report *to)
+{
+    struct arena *arena = &r->arena;
+
+    for (size_t i = 0; i < r->report.lowered.count; i++) {
+        const struct cut_position *it = &r->report.lowered.items[i];
+
+        to->note(to->arg, false, escape_text(arena, it->place.group_id).ptr,
+                 arena_printf(
+                     arena,
+                     "it has passed %lld records of %s-%d that the backup "
+                     "lacks, and goes back to offset %lld",
+                     (long long)(it->from - it->to), it->place.topic_name.ptr,
+                     it->place.partition, (long long)it->to)
+                     .ptr);
+    }
+    for (size_t i = 0; i < r->report.backlogs_count; i++) {
+        const struct recover_backlog *it = &r->report.backlogs[i];
+
+        to->note(to->arg, false, escape_text(arena, it->group_id).ptr,
+                 arena_printf(arena,
+                              "it continues at its offsets in the backup, and "
+                              "may read up to %lld records again",
+                              (long long)it->records)
+                     .ptr);
+    }
+}
+
+enum err recover_restored(const char *folder, int32_t node_id,
+                          const struct report *report, struct why *why)
 {
     struct recover_options options = {
         .folder = folder, .node_id = node_id, .is_restore = true};
@@ -257,6 +287,9 @@ enum err recover_restored(const char *folder, int32_t node_id, struct why *why)
     enum err err = recover_prepare(&options, &recovery, why);
 
     err = err ? err : recover_commit(&recovery, why);
+    if (!err) {
+        recover_note_readers(&recovery, report);
+    }
     recover_free(&recovery);
     return err;
 }

@@ -11,6 +11,7 @@
 
 #include "metadata/model/seal_key.h"
 #include "tools/backup/recover_core.h"
+#include "tools/backup/report.h"
 #include "server/broker/folder_marks.h"
 
 struct recover_options {
@@ -72,8 +73,10 @@ MUST_USE enum err recover_commit(struct recovery *recovery, struct why *why);
 void recover_free(struct recovery *recovery);
 
 /* All three calls, with is_restore: for a folder that has a meta.db and
- * partitions in log/, but no quorum/. node_id: any. */
+ * partitions in log/, but no quorum/. node_id: any. report: gets a note for
+ * each group that goes back, or may repeat records. */
 MUST_USE enum err recover_restored(const char *folder, int32_t node_id,
+                                   const struct report *report,
                                    struct why *why);
 
 #endif

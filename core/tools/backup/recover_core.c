@@ -6,6 +6,7 @@
 #include "metadata/state/schema_ids_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/defaults_core.h"
+#include "metadata/model/pipeline_core.h"
 #include "base/array.h"
 
 #include <stdlib.h>
@@ -491,6 +492,58 @@ rewrite_find_fate(const struct rewrite *r, const struct topic *topic,
                    sizeof(key), rewrite_compare_fates);
 }
 
+static int64_t rewrite_count_backlog(const struct rewrite *r,
+                                     const struct offsets_topic *offsets)
+{
+    const struct topics *topics = &r->state->topics;
+    const struct topic *topic =
+        topics_resolve(topics, topics_find_id(topics, offsets->topic_id));
+    int64_t records = 0;
+
+    for (int32_t i = 0; i < offsets->count; i++) {
+        const struct offset *offset = &offsets->items[i];
+        const struct recover_partition *p =
+            rewrite_find_fate(r, topic, offset->partition);
+
+        if (p != NULL && offset->offset >= 0 && offset->offset < p->end) {
+            records += p->end - offset->offset;
+        }
+    }
+    return records;
+}
+
+static int rewrite_compare_backlogs(const void *a, const void *b)
+{
+    return str_cmp(((const struct recover_backlog *)a)->group_id,
+                   ((const struct recover_backlog *)b)->group_id);
+}
+
+/* A pipeline repeats nothing, because its output is restored with its offsets.
+ */
+static void rewrite_list_backlogs(struct rewrite *r)
+{
+    struct recover_report *report = r->report;
+    const struct offsets *offsets = &r->state->offsets;
+    const struct offsets_group *group;
+
+    report->backlogs = arena_array(r->arena, offsets_group_count(offsets),
+                                   sizeof(*report->backlogs));
+    for (size_t at = 0; offsets_next(offsets, &at, &group);) {
+        struct str id = str_sub(group->group_id, group->group_id_bytes);
+        int64_t records = 0;
+
+        for (int32_t i = 0; i < group->count; i++) {
+            records += rewrite_count_backlog(r, &group->topics[i]);
+        }
+        if (records > 0 && str_is_null(pipeline_of_group(id))) {
+            report->backlogs[report->backlogs_count++] =
+                (struct recover_backlog){arena_str(r->arena, id), records};
+        }
+    }
+    qsort(report->backlogs, report->backlogs_count, sizeof(*report->backlogs),
+          rewrite_compare_backlogs);
+}
+
 /* An offline partition is cut when an operator elects its leader. */
 static void rewrite_offsets(struct rewrite *r)
 {
@@ -514,6 +567,9 @@ static void rewrite_offsets(struct rewrite *r)
     report->lowered = cuts_find(r->state, cuts, count, r->arena);
     cuts_apply(&step, report->lowered, STR_LIT("recover"), r->input->now_ms);
     state_result_fini(&result);
+    if (r->input->is_restore) {
+        rewrite_list_backlogs(r);
+    }
 }
 
 /* --- transactions --- */

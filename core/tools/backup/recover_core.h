@@ -56,12 +56,20 @@ struct recover_partition {
     int32_t others_count;
 };
 
+/* A group may have read these records since its offsets were stored. */
+struct recover_backlog {
+    struct str group_id;
+    int64_t records;
+};
+
 struct recover_report {
     char old_cluster_id[CLUSTER_ID_BYTES + 1]; /* "": unknown */
     char cluster_id[CLUSTER_ID_BYTES + 1];
     struct recover_partition *partitions; /* sorted; without journals */
     size_t partitions_count;
     struct cut_positions lowered;
+    struct recover_backlog *backlogs; /* only of a restore; sorted */
+    size_t backlogs_count;
     struct str *adopted; /* topics that were rebuilt from their folders */
     size_t adopted_count;
 };

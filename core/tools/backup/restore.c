@@ -246,7 +246,9 @@ static enum err restore_build(struct restore *r, struct why *why)
         err = why_set(why, ERR_DISK, "could not sync \"%s\": %s", r->draft,
                       strerror(errno));
     }
-    err = err ? err : recover_restored(r->draft, r->options->node_id, why);
+    err = err ? err
+              : recover_restored(r->draft, r->options->node_id,
+                                 &r->options->report, why);
     err = err ? err : restore_settle(r, r->draft, why);
     (void)syncfs(r->lock_fd); /* the owners, and the folders above */
     return err;

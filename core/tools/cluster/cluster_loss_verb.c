@@ -3,6 +3,7 @@
  *
  * Only leaders are asked. A leader that lacks a range asks all other replicas
  * for it, and followers copy the gap from their leader. */
+#include "base/escape.h"
 #include "tools/client/ask.h"
 #include "tools/cluster/cluster_lost_work.h"
 #include "tools/cluster/cluster_pipeline_loss.h"
@@ -130,6 +131,51 @@ static enum err loss_gather(struct loss_request *loss)
     return err;
 }
 
+/* The most records of the range that a group skips in the topic or a view. */
+static int64_t loss_count_skipped(const struct state *state,
+                                  const struct offsets_group *group,
+                                  const struct loss_range *r)
+{
+    struct str id = str_sub(group->group_id, group->group_id_bytes);
+    int64_t most = 0;
+
+    for (int32_t i = 0; i < group->count; i++) {
+        const struct topic *topic =
+            topics_find_id(&state->topics, group->topics[i].topic_id);
+        const struct offset *offset =
+            offsets_find(&state->offsets, id, topic->id, r->partition);
+
+        if (offset != NULL && offset->offset >= 0 &&
+            str_eq(topics_resolve(&state->topics, topic)->name, r->topic)) {
+            most = MAX(most, r->last_offset + 1 -
+                                 MAX(offset->offset, r->first_offset));
+        }
+    }
+    return most;
+}
+
+/* Prints the groups that have not passed the range, or adds them to `json`. */
+static void loss_tell_readers(struct cluster_verb *job,
+                              const struct loss_range *r, struct json *json)
+{
+    const struct state *state = &job->view.state;
+    const struct offsets_group *group;
+
+    for (size_t at = 0;
+         r->first_offset >= 0 && offsets_next(&state->offsets, &at, &group);) {
+        struct str id = str_sub(group->group_id, group->group_id_bytes);
+        int64_t skipped = loss_count_skipped(state, group, r);
+
+        if (skipped > 0 && json != NULL) {
+            JSON_ADD(json, JSON_OBJECT(NULL, JSON_BYTES("group", id),
+                                       JSON_NUMBER("skipped", skipped)));
+        } else if (skipped > 0) {
+            fprintf(stderr, "    group \"%s\" will skip up to %lld records\n",
+                    escape_text(&job->view.arena, id).ptr, (long long)skipped);
+        }
+    }
+}
+
 /* Shows the ranges. Refuses if a replica may still have one of them. */
 static enum err loss_explain(const struct loss_request *loss, bool is_forced)
 {
@@ -145,6 +191,7 @@ static enum err loss_explain(const struct loss_request *loss, bool is_forced)
     }
     for (const struct loss_range *r = loss->first; r != NULL; r = r->next) {
         fprintf(stderr, "  %s\n", r->text.ptr);
+        loss_tell_readers(loss->job, r, NULL);
         has_journal |= !str_eq(r->topic, loss->topic->name);
     }
     fputs(
@@ -219,13 +266,20 @@ static enum err loss_send(struct cluster_verb *job, const struct loss_range *r,
                    loss_take_hidden, &hidden, &job->cli.why);
 
     if (!err && job->is_json) {
+        struct memtext text;
+        struct json readers = jsonwrite_bare(memtext_open(&text));
+
+        loss_tell_readers(job, r, &readers);
         JSON_ROW(
             stdout, range,
             JSON_IF(hidden.unknown_outcomes > 0,
                     JSON_NUMBER("unknown_outcomes", hidden.unknown_outcomes)),
             JSON_IF(hidden.commits > 0,
                     JSON_NUMBER("aborted_commits", hidden.commits),
-                    JSON_NUMBER("last_aborted_commit", hidden.last_commit)));
+                    JSON_NUMBER("last_aborted_commit", hidden.last_commit)),
+            JSON_IF(memtext_get(&text).len > 0,
+                    JSON_ARRAY("readers", JSON_SPLICE(memtext_get(&text)))));
+        memtext_free(&text);
     } else if (!err && r->first_offset < 0) {
         printf("The loss of the former records of %s-%d is accepted.\n",
                r->topic.ptr, r->partition);

@@ -7,12 +7,14 @@ import signal
 import confluent_kafka
 import pytest
 
+import backups
 import calls
 import clients
 import share
 import txn
 from cluster import until
 from mirror_round import commit, stored
+from node import Node
 from placing import create_on, reassign
 from recovery import FIRST, LATER, OTHER, conflicts, fork
 
@@ -183,3 +185,20 @@ def test_a_recovery_lowers_them_too(new_cluster):
     cluster.produce("t", NEW)
     commit(behind, "g", "v", 8, epoch=-1)
     assert read(behind, "g", "v") == NEW
+
+
+def test_a_restore_counts_the_records_of_each_group(tmp_path):
+    with Node() as old, Node() as new:
+        with old.start().connect() as raw:
+            calls.create(raw, "t")
+        backups.write(old, "t", *KEPT)
+        for group, offset in ("ahead", 6), ("behind", 1), ("even", 4):
+            commit(old, group, "t", offset, epoch=-1)
+        backups.backup(old, tmp_path / "backup")
+        told = backups.run("restore", tmp_path / "backup", "--data",
+                           new.data).stderr
+        assert "ahead: it has passed 2 records of t-0 " in told
+        assert "may read up to 3 records again" in told and "even" not in told
+        backups.write(new.start(), "t", *NEW)
+        assert read(new, "ahead") == NEW
+        assert read(new, "behind") == KEPT[1:] + NEW

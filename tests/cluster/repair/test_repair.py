@@ -12,6 +12,7 @@ from cluster import RETRIABLE, until
 from damage import (ALL, COUNT, MIB, consume, fill, flip, overwrite, problems,
                     restart, segments, stored, value, wait_whole)
 from partitioning import BY_KEY, BY_NUMBER
+from mirror_round import commit
 from placing import create_on, moves, reassign
 from reports import get
 
@@ -107,9 +108,15 @@ def test_offsets_that_no_copy_has_are_lost_until_that_is_accepted(cluster):
     one.cli("cluster", "accept-loss", "t", "--dry-run", status=None)
     assert fetch_error(cluster, "t", 100) == STORAGE_ERROR
 
+    for group, offset in ("inside", 150), ("past", 200):
+        commit(cluster.controller(), group, "t", offset)
+    until("broker 3 has the offsets", lambda: len(
+        cluster[3].sql("select 1 from offsets")) == 2)
     done = cluster[3].cli("cluster", "accept-loss", "t", "--yes", "--json")
+    assert '"inside" will skip up to 50 records' in done.stderr
     assert json.loads(done.stdout) == {
-        "topic": "t", "partition": 0, "first_offset": 100, "last_offset": 199}
+        "topic": "t", "partition": 0, "first_offset": 100, "last_offset": 199,
+        "readers": [{"group": "inside", "skipped": 50}]}
     wait_whole(cluster, "t")
     restart(cluster, lambda: None)
     assert consume(cluster, "t", 251) == [

@@ -119,7 +119,7 @@ def test_promote_counts_the_records_that_own_offsets_skip(source, copy_of):
     assert '"g" has its own offsets here, and would skip 2 records' in told
     for gap in ('"g" keeps its own offsets: it skips 0 records that are unread '
                 "at the source, and repeats 2",
-                '"runs" keeps its own offsets: it skips 3 ', "Promoted 1 topic"):
+                '"runs" keeps its own offsets: it skips 3 ', "Promoted 1"):
         assert gap in moved.result()
     assert "lack nothing" not in moved.result()
     copy.run(*told.split("run `tidemark ")[1].split("`")[0].split(), "--yes")
