@@ -314,6 +314,9 @@ update brokers set state = ?, leaving = ?, disk_id = ?, default_min_insync = ?,
     default_async = ?
 where broker_id = ?;
 
+-- BROKER_FAULT: brokers fault
+update brokers set stepped_back = ? where broker_id = ?;
+
 -- BROKER_DELETE: brokers delete
 delete from brokers where broker_id = ?;
 

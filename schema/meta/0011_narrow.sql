@@ -9,6 +9,9 @@ alter table plugin_history add column old_narrow text;
 alter table plugin_attachments add column keep_order integer not null default 0;
 alter table plugin_attachments add column active_partitions integer;
 
+-- The fault of its disk for which a broker has stepped back.
+alter table brokers add column stepped_back text;
+
 -- The last change of the partitioning of each topic with keep_order.
 create table barriers (
     topic text primary key,

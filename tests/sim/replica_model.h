@@ -69,6 +69,7 @@ struct node {
     int64_t down_ms;
     int64_t stalled_ms;
     int64_t full_ms;
+    int64_t stepped_back_ms;
     int64_t fenced_ms;
 };
 
@@ -289,6 +290,20 @@ static void command_set_state(int32_t node, enum broker_state state)
         election = command_begin(&broker);
         election_settle(&election);
         command_end(broker_state_name(state), node, ERR_NONE);
+    }
+}
+
+static void command_set_fault(int32_t node, enum broker_fault fault)
+{
+    struct broker broker = *brokers_find(w.last->brokers, node);
+
+    if (broker.fault != fault) {
+        struct election election;
+
+        broker.fault = fault;
+        election = command_begin(&broker);
+        election_settle(&election);
+        command_end(fault ? "step back of" : "return of", node, ERR_NONE);
     }
 }
 

@@ -116,6 +116,11 @@ static void node_advance(struct node *node, bool is_tick)
     }
     core->must_reconcile = w.has_lane;
     isr_core_check_brokers(core, node->known->brokers);
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        core->followers[i].is_spared =
+            election_spares(node->known->brokers, &node->known->partition,
+                            core->followers[i].node);
+    }
     replica_core_advance(core, &ends);
     if (w.bug == BUG_WATERMARK && core->role == REPLICA_LEADER) {
         core->high_watermark = ends.durable;

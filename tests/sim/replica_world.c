@@ -124,6 +124,11 @@ static void fault_fence(struct node *node, int64_t until_ms)
     node->fenced_ms = until_ms;
 }
 
+static void fault_step_back(struct node *node, int64_t until_ms)
+{
+    node->stepped_back_ms = until_ms;
+}
+
 static void fault_elect(struct node *node, int64_t until_ms)
 {
     struct election election = command_begin(NULL);
@@ -154,11 +159,17 @@ static const struct {
     const char *name;
     void (*strike)(struct node *node, int64_t until_ms);
 } faults[] = {
-    {"stop", fault_stop},   {"isolate", fault_isolate},
-    {"cut", fault_cut},     {"old metadata", fault_old_metadata},
-    {"stall", fault_stall}, {"fill", fault_fill},
-    {"fence", fault_fence}, {"elect", fault_elect},
-    {"move", fault_move},   {"delete", fault_delete},
+    {"stop", fault_stop},
+    {"isolate", fault_isolate},
+    {"cut", fault_cut},
+    {"old metadata", fault_old_metadata},
+    {"stall", fault_stall},
+    {"fill", fault_fill},
+    {"fence", fault_fence},
+    {"elect", fault_elect},
+    {"move", fault_move},
+    {"delete", fault_delete},
+    {"step back", fault_step_back},
 };
 
 /* kinds: a bit for each fault that this seed has. */
@@ -229,6 +240,9 @@ static void step(bool produces)
             command_set_state(i, is_heard && node->known != NULL
                                      ? BROKER_LIVE
                                      : BROKER_FENCED);
+            command_set_fault(i, now_ms() < node->stepped_back_ms
+                                     ? BROKER_FAULT_SLOW
+                                     : BROKER_FAULT_NONE);
         }
         if (produces && node->core.role == REPLICA_LEADER && below(2) == 0) {
             node_produce(node);

@@ -273,6 +273,7 @@ bool auto_balance_plan_elections(const struct state *state, struct arena *arena,
         if (p->leader != preferred && !topic_partition_is_moving(p) &&
             broker_ids_have(p->isr, p->isr_count, preferred) &&
             brokers_is_staying(state->brokers, preferred) &&
+            !brokers_has_stepped_back(state->brokers, preferred) &&
             !auto_balance_is_damaged(state, &walk, preferred)) {
             c.partitions[c.partitions_count++] =
                 (struct command_elect_leaders_partition){.topic_id =

@@ -45,12 +45,21 @@ controller_news_count(const struct state_result *result)
 static const char *controller_news_event(const struct broker *was,
                                          const struct broker *is)
 {
+    static const char *const faults[BROKER_FAULTS] = {
+        [BROKER_FAULT_NONE] = "returns to full service",
+        [BROKER_FAULT_SLOW] = "steps back, because its disk is slow",
+        [BROKER_FAULT_FULL] = "steps back, because its disk is full",
+        [BROKER_FAULT_FAILING] = "steps back, because its disk fails reads"};
+
     if (was == NULL) {
         return "has joined the cluster";
     }
     if (!uuid_eq(was->incarnation, is->incarnation)) {
         return was->disk_id == is->disk_id ? "has started again"
                                            : "has started with another disk";
+    }
+    if (was->fault != is->fault) {
+        return faults[is->fault];
     }
     if (was->state == is->state) {
         return NULL;
@@ -66,6 +75,7 @@ static void controller_news_broker(const struct broker *was,
                                    const struct state_result *result)
 {
     const char *event = controller_news_event(was, is);
+    enum trace_level level = is->fault ? TRACE_WARN : TRACE_INFO;
     struct news_leaders count;
 
     if (event == NULL) {
@@ -73,9 +83,9 @@ static void controller_news_broker(const struct broker *was,
     }
     count = controller_news_count(result);
     if (count.moved == 0) {
-        trace(TRACE_INFO, "broker %d %s", is->id, event);
+        trace(level, "broker %d %s", is->id, event);
     } else {
-        trace(TRACE_INFO, "broker %d %s: %lld partition%s a new leader", is->id,
+        trace(level, "broker %d %s: %lld partition%s a new leader", is->id,
               event, (long long)count.moved,
               count.moved == 1 ? " has" : "s have");
     }

@@ -6,6 +6,7 @@
 #include "cluster/controller/controller_private.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/liveness_core.h"
+#include "cluster/controller/step_back_core.h"
 #include "io/loop/stall.h"
 
 struct liveness {
@@ -17,6 +18,7 @@ struct liveness {
     struct quorum_proposal transfer;
     bool is_transferring;
     int64_t room_ms; /* when its disk last had more room than the reserve */
+    struct step_back_report report;
 };
 
 /* A node that is or was in the cluster, or this node. */
@@ -29,6 +31,9 @@ struct liveness_node {
     enum liveness_verdict verdict; /* behind the change; UNSURE: none runs */
     bool was_stopping;
     bool has_room;
+    struct step_back_report report;
+    struct uuid reporter; /* the incarnation that has sent it */
+    int64_t reported_ms;
     struct list node;
 };
 
@@ -203,6 +208,51 @@ static void liveness_hear_controller(struct liveness *liveness,
     liveness_tell(liveness);
 }
 
+static struct step_back_report
+liveness_read_report(const struct control_heartbeat *beat)
+{
+    return (struct step_back_report){
+        .fault = beat->disk_fault > 0 && beat->disk_fault < BROKER_FAULTS
+                     ? (enum broker_fault)beat->disk_fault
+                     : BROKER_FAULT_NONE,
+        .is_sound = beat->is_disk_sound,
+        .asks_for_probes = beat->asks_for_probes,
+        .knows_wait = beat->disk_wait_ms >= 0,
+        .wait_ms = beat->disk_wait_ms};
+}
+
+static void liveness_add_report(struct control_heartbeat *beat,
+                                const struct step_back_report *report)
+{
+    beat->disk_fault = (int8_t)report->fault;
+    beat->is_disk_sound = report->is_sound;
+    beat->asks_for_probes = report->asks_for_probes;
+    beat->disk_wait_ms = report->knows_wait ? report->wait_ms : -1;
+}
+
+void liveness_set_report(struct liveness *liveness,
+                         const struct step_back_report *report)
+{
+    liveness->report = *report;
+}
+
+const struct step_back_report *liveness_report_of(struct liveness *liveness,
+                                                  const struct broker *broker)
+{
+    const struct controller *controller = liveness->controller;
+    const struct liveness_node *node =
+        liveness_find_or_add(liveness, broker->id);
+
+    if (uuid_eq(broker->incarnation, controller->incarnation)) {
+        return &liveness->report;
+    }
+    return uuid_eq(node->reporter, broker->incarnation) &&
+                   env_now_ms(controller->env) - node->reported_ms <
+                       LIVENESS_REPORT_MS
+               ? &node->report
+               : NULL;
+}
+
 static void liveness_take(struct liveness *liveness, int32_t from,
                           const struct control_heartbeat *beat)
 {
@@ -213,6 +263,9 @@ static void liveness_take(struct liveness *liveness, int32_t from,
 
     node->echo_ms = beat->sent_ms;
     node->has_room = beat->has_room;
+    node->report = liveness_read_report(beat);
+    node->reporter = beat->incarnation;
+    node->reported_ms = env_now_ms(controller->env);
     node->pace.is_peer_patient = beat->is_patient;
     controller_clocks_hear(controller, from, beat);
     if (beat->echo_ms > env_now_ms(controller->env)) {
@@ -286,6 +339,7 @@ static void liveness_send(struct liveness *liveness,
             controller_term(controller) == 0 ? 0 : quorum->members_count};
     struct arena arena = {0};
 
+    liveness_add_report(&beat, &liveness->report);
     for (int32_t i = 0; i < beat.members_count; i++) {
         members[i] = (struct control_heartbeat_member){
             .node_id = quorum->members[i].node_id,
@@ -320,22 +374,29 @@ static void liveness_transferred(struct quorum_proposal *transfer, enum err err,
     container_of(transfer, struct liveness, transfer)->is_transferring = false;
     if (err == ERR_NONE) { /* else the next tick tries again */
         trace(TRACE_WARN, "another broker took over as controller, because "
-                          "this broker's disk is full");
+                          "this broker's disk is full, slow or failing");
     }
 }
 
 /* A controller with a full disk refuses new topics and producers for the whole
- * cluster, so it hands over to a broker that has room. */
-static void liveness_find_room(struct liveness *liveness)
+ * cluster, and one with a slow disk delays all commits. So it hands over. */
+static void liveness_find_better_disk(struct liveness *liveness, int64_t now_ms)
 {
-    const struct state *state = controller_state(liveness->controller);
+    const struct controller *controller = liveness->controller;
+    const struct state *state = controller_state(controller);
+    bool is_full = now_ms - liveness->room_ms >= LIVENESS_GRACE_MS;
 
+    if (!is_full && !brokers_has_stepped_back(state->brokers,
+                                              controller->options.node_id)) {
+        return;
+    }
     list_each(at, &liveness->nodes)
     {
         const struct liveness_node *node =
             container_of(at, struct liveness_node, node);
 
-        if (node->has_room && brokers_is_live(state->brokers, node->id)) {
+        if (node->has_room && brokers_is_live(state->brokers, node->id) &&
+            (is_full || !brokers_has_stepped_back(state->brokers, node->id))) {
             liveness->is_transferring = true;
             liveness->transfer =
                 (struct quorum_proposal){.done = liveness_transferred};
@@ -364,9 +425,8 @@ static void liveness_lead(struct liveness *liveness,
                         now_ms);
     /* Nobody could take over from the only voter. */
     liveness->wanted = voters > 1 ? (uint64_t)quorum->end - 1 : 0;
-    if (!liveness->is_transferring &&
-        now_ms - liveness->room_ms >= LIVENESS_GRACE_MS) {
-        liveness_find_room(liveness);
+    if (!liveness->is_transferring) {
+        liveness_find_better_disk(liveness, now_ms);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/rpc/mesh.h"
 
 struct liveness;
+struct step_back_report;
 
 /* Sends nothing before the first tick. */
 struct liveness *liveness_new(struct controller *controller);
@@ -24,6 +25,13 @@ void liveness_review(struct liveness *liveness);
 void liveness_hear(struct liveness *liveness, int32_t from, struct str body);
 void liveness_link(struct liveness *liveness, int32_t node,
                    enum mesh_state state);
+
+/* The next heartbeats carry this report on the disk. It is copied. */
+void liveness_set_report(struct liveness *liveness,
+                         const struct step_back_report *report);
+/* NULL: the registered run of that broker has not reported lately. */
+const struct step_back_report *liveness_report_of(struct liveness *liveness,
+                                                  const struct broker *broker);
 
 /* Whether this node has not been in touch with a majority for some seconds. */
 bool liveness_is_cut_off(const struct liveness *liveness);

@@ -20,6 +20,7 @@ enum {
     LIVENESS_GRACE_MS = 1500,  /* to hear from others after a pause or a cut */
     LIVENESS_STUCK_MS = 4000,  /* to store and apply an entry of the metadata */
     LIVENESS_PATIENT_MS = 1000, /* after the time that was vouched for */
+    LIVENESS_REPORT_MS = 5000,  /* a report on a disk outlasts all skips */
     LIVENESS_SKIPS_MAX = 19, /* a clock counts only with an echo within 5 s */
 };
 

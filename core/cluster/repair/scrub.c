@@ -86,6 +86,7 @@ struct scrub *scrub_open(const struct scrub_options *options)
     list_init(&scrub->slices);
     list_init(&scrub->requests);
     scrub_metadata_open(scrub);
+    scrub_unreadable_open(scrub);
     if (options->bytes_per_second > 0) {
         scrub->round = scrub_round_open(scrub);
     }
@@ -103,6 +104,7 @@ void scrub_close_step(struct scrub *scrub)
     }
     env_timer_stop(scrub->env, &scrub->next);
     scrub_request_free_all(scrub);
+    map_fini(&scrub->unreadable);
     while (scrub->conflicts != NULL) {
         struct scrub_conflict *conflict = scrub->conflicts;
 
@@ -120,6 +122,7 @@ void scrub_close(struct scrub *scrub, void (*done)(void *arg), void *arg)
     scrub->closed = done;
     scrub->closed_arg = arg;
     env_timer_stop(scrub->env, &scrub->metadata.recheck);
+    scrub_unreadable_close(scrub);
     if (scrub->running != NULL) {
         atomic_store(&scrub->running->verify.stops, true);
     }

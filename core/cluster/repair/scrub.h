@@ -1,9 +1,11 @@
-/* scrub.h - verifies the files of this broker: slowly in the background, and on
- * request for `tidemark cluster verify` (scrub_request.h). Control loop. */
+/* scrub.h - verifies the files of this broker: slowly in the background, after
+ * a failed read, and on request for `tidemark cluster verify`
+ * (scrub_request.h). Control loop. */
 #ifndef SCRUB_SCRUB_H
 #define SCRUB_SCRUB_H
 
 #include "cluster/controller/controller.h"
+#include "cluster/controller/step_back.h"
 #include "cluster/replica/replicas.h"
 
 struct scrub;
@@ -12,6 +14,7 @@ struct scrub;
 struct scrub_options {
     struct controller *controller;
     struct replicas *replicas;
+    struct step_back *step_back; /* hears of failed reads */
     const char *data_folder;
     int64_t bytes_per_second; /* of the background scan; 0: there is none */
     int64_t pause_ms;         /* between two of its rounds */

@@ -2,6 +2,8 @@
 #ifndef SCRUB_SCRUB_PRIVATE_H
 #define SCRUB_SCRUB_PRIVATE_H
 
+#include "base/map.h"
+#include "base/trace.h"
 #include "storage/log/verify.h"
 #include "cluster/repair/scrub.h"
 
@@ -52,6 +54,8 @@ struct scrub {
     int64_t tickets;
     struct scrub_conflict *conflicts;
     struct scrub_metadata metadata;
+    struct map unreadable; /* scrub_unreadable.c: its files, by path */
+    struct trace_gate unreadable_lines;
     bool is_closing;
     void (*closed)(void *arg);
     void *closed_arg;
@@ -76,6 +80,11 @@ struct scrub_round *scrub_round_open(struct scrub *scrub);
 /* Stores its position, frees it, clears scrub->round and calls
  * scrub_close_step(), in a later turn. */
 void scrub_round_close(struct scrub_round *round);
+
+/* scrub_unreadable.c */
+void scrub_unreadable_open(struct scrub *scrub);
+/* Forgets each file at once, or when its slice has ended. */
+void scrub_unreadable_close(struct scrub *scrub);
 
 /* scrub_request.c. No slice may be under way. */
 void scrub_request_free_all(struct scrub *scrub);

@@ -175,7 +175,7 @@ void feeds_end(struct copy *copy);
 void feeds_renew(struct copy *copy, int32_t follower);
 
 /* isr.c */
-/* Sets is_eligible of the leader's followers. */
+/* Sets is_eligible and is_spared of the leader's followers. */
 void isr_check_brokers(struct copy *copy);
 void isr_send(struct copies *copies);
 /* After a leader's ISR was assigned: reviews it until it is complete. */

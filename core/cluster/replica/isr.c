@@ -6,15 +6,38 @@
  * next state, and asks again if none comes. */
 #include "cluster/replica/copy.h"
 
+#include "metadata/model/election_core.h"
+
 /* Applying a command copies its topics on every node. So when thousands of
  * followers return one by one, their changes are gathered for this time. */
 enum { ISR_GATHER_MS = 200 };
 
+/* A journal goes by its lane. The image may lag behind the replica, but the
+ * next tick asks again. */
+static bool isr_spares(const struct image *image, const struct replica *replica,
+                       int32_t node)
+{
+    const struct topic *topic = image_find_topic(
+        image, topic_name_of_owner(str_of(replica->topic_name)));
+
+    return topic != NULL && replica->partition < topic->partitions_count &&
+           election_spares(image->brokers,
+                           &topic->partitions[replica->partition], node);
+}
+
 void isr_check_brokers(struct copy *copy)
 {
     const struct image *image = controller_image(copy->copies->controller);
+    struct replica_core *core = &copy->replica->core;
 
-    isr_core_check_brokers(&copy->replica->core, image->brokers);
+    isr_core_check_brokers(core, image->brokers);
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        struct replica_follower *follower = &core->followers[i];
+
+        follower->is_spared =
+            brokers_has_stepped_back(image->brokers, follower->node) &&
+            isr_spares(image, copy->replica, follower->node);
+    }
 }
 
 static void isr_warn_if_left_out(struct copy *copy, int32_t node,

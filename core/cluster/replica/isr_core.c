@@ -141,6 +141,7 @@ static bool isr_core_includes(const struct replica_core *core,
 
     if (!follower->is_in_sync) {
         return follower->has_session && follower->is_eligible &&
+               !follower->is_spared &&
                (!follower->awaits_repair || log->awaits_repair ||
                 !replica_core_has_enough(core)) &&
                follower->keeps_up &&
@@ -265,9 +266,10 @@ static enum isr_stall isr_core_stall(const struct replica_follower *follower,
 enum isr_stall isr_core_review(struct replica_follower *follower,
                                const struct replica_ends *log, bool is_live)
 {
-    enum isr_stall stall = follower->is_in_sync || !is_live
-                               ? STALL_NONE
-                               : isr_core_stall(follower, log);
+    enum isr_stall stall =
+        follower->is_in_sync || follower->is_spared || !is_live
+            ? STALL_NONE
+            : isr_core_stall(follower, log);
 
     follower->reviewed_durable = follower->durable;
     follower->stalled_reviews =

@@ -206,7 +206,7 @@ bool replica_core_waits_for(const struct replica_follower *follower)
 {
     return follower->is_in_sync || follower->is_proposed ||
            (follower->has_session && follower->is_eligible &&
-            follower->keeps_up);
+            !follower->is_spared && follower->keeps_up);
 }
 
 static int64_t replica_core_safe_end(struct replica_core *core,

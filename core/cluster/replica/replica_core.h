@@ -108,6 +108,7 @@ struct replica_conflict {
 struct replica_follower {
     int32_t node;
     bool is_eligible; /* broker_epoch is that of a live broker */
+    bool is_spared;   /* the caller sets it: see election_spares() */
     bool is_in_sync;
     bool is_in_elr; /* it is not in sync, but may be elected (KIP-966) */
     bool is_proposed;

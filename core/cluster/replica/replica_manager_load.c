@@ -103,10 +103,8 @@ static char *load_sibling(const struct opening *part)
 {
     char into[TOPIC_NAME_BYTES_MAX];
     struct str own = part->topic->name;
-    struct str name = part->topic->is_lanes
-                          ? str_sub(own.ptr + TOPIC_LANES_PREFIX_BYTES,
-                                    own.len - TOPIC_LANES_PREFIX_BYTES)
-                          : topic_name_of_lanes(own, into);
+    struct str name = part->topic->is_lanes ? topic_name_of_owner(own)
+                                            : topic_name_of_lanes(own, into);
 
     return str_is_null(name)
                ? NULL

@@ -118,10 +118,8 @@ static bool local_topic_awaits_lanes(const struct local_topic *local)
 /* Lets the topic go on that may have waited for these journals. */
 static void local_topic_release(const struct local_topic *lanes)
 {
-    struct str name = lanes->topic->name;
     struct local_topic *local = map_find(
-        &lanes->manager->topics, str_sub(name.ptr + TOPIC_LANES_PREFIX_BYTES,
-                                         name.len - TOPIC_LANES_PREFIX_BYTES));
+        &lanes->manager->topics, topic_name_of_owner(lanes->topic->name));
 
     if (local != NULL && !local->is_settled) {
         replica_manager_touch(local);

@@ -24,10 +24,15 @@ long disk_meter_end(long result);
 /* An append was refused for lack of space, or there is space again. */
 void disk_meter_set_refusing(bool is_refusing);
 
+/* While it is set, the calls of this thread do not count as slow_calls. */
+void disk_meter_set_probing(bool is_probing);
+
 struct disk_reading {
     int64_t now_ms;
     int64_t syncs;
-    int64_t sync_us; /* of all of them */
+    int64_t sync_us;         /* of all of them */
+    uint64_t weighted_syncs; /* the sum of their us times their ms; it wraps */
+    uint64_t slow_calls;     /* of any kind, from DISK_LIMIT_SLOW_MS on */
     struct slow_spell spell;
     int64_t longest_call_ms; /* of the calls that have not returned */
     bool is_refusing;        /* an append found no space a moment ago */
@@ -36,6 +41,10 @@ struct disk_reading {
 
 /* loop: any loop of the process. */
 struct disk_reading disk_meter_read(const struct loop *loop);
+/* The length of the sync that a write met between two readings, on average. A
+ * long sync counts more, because more writes meet it. 0: none has ended. */
+int64_t disk_meter_wait_ms(const struct disk_reading *before,
+                           const struct disk_reading *after);
 /* The time that this thread has spent in disk calls. */
 int64_t disk_meter_thread_ms(void);
 

@@ -15,6 +15,7 @@
 #include "io/loop/disk_meter.h"
 #include "io/loop/cached.h"
 #include "io/loop/volume.h"
+#include "io/loop/read_errors.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -79,6 +80,21 @@ static enum err real_failed(const char *verb, const char *path, struct why *why)
                    real_remedy(number, path));
 }
 
+/* real_failed() for an open or a read, which the broker outlives. */
+static enum err real_failed_to_read(const char *verb, const char *path,
+                                    struct why *why)
+{
+    int number = errno;
+    struct why own;
+    enum err err = real_failed(verb, path, &own);
+
+    if (err == ERR_DISK) {
+        read_errors_note(path, own.text);
+    }
+    errno = number;
+    return why_set(why, err, "%s", own.text);
+}
+
 /* Takes count for an error when nothing was written: the caller would try for
  * ever. Gives whether it is one; errno says which. */
 static bool real_wrote_nothing(ssize_t count)
@@ -105,7 +121,7 @@ static enum err real_open(struct disk *disk, const char *path,
     struct file *file;
 
     if (fd < 0) {
-        return real_failed("open", path, why);
+        return real_failed_to_read("open", path, why);
     }
     file = MEM_NEW(struct file);
     *file = (struct file){.disk = disk, .fd = fd, .path = mem_dupz(path)};
@@ -173,7 +189,7 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
     if (file->is_direct &&
         !real_read_direct(file, position, into, bytes, got)) {
         if (errno == EIO) {
-            return real_failed("read", file->path, why);
+            return real_failed_to_read("read", file->path, why);
         }
         real_use_cache(file);
     }
@@ -183,7 +199,7 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
                                               (off_t)(position + *got)));
 
         if (count < 0) {
-            return real_failed("read", file->path, why);
+            return real_failed_to_read("read", file->path, why);
         }
         if (count == 0) {
             break;

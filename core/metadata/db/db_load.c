@@ -162,6 +162,9 @@ static bool db_read_broker_state(sqlite3_stmt *row, struct broker *broker)
     broker->disk_id = sqlite3_column_int64(row, 7);
     broker->min_insync = db_i32(row, 8);
     broker->is_async = db_i32(row, 9) != 0;
+    if (sqlite3_column_count(row) > 10) {
+        broker->fault = broker_fault_find(db_text(row, 10));
+    }
     return broker_state_find(db_text(row, 5), &broker->state);
 }
 

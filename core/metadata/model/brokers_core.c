@@ -107,6 +107,13 @@ bool brokers_is_staying(const struct brokers *list, int32_t id)
     return broker != NULL && !broker->is_leaving;
 }
 
+bool brokers_has_stepped_back(const struct brokers *list, int32_t id)
+{
+    const struct broker *broker = brokers_find(list, id);
+
+    return broker != NULL && broker->fault != BROKER_FAULT_NONE;
+}
+
 int32_t brokers_count_staying(const struct brokers *list)
 {
     int32_t count = 0;
@@ -139,6 +146,26 @@ bool broker_state_find(struct str name, enum broker_state *out)
     return false;
 }
 
+const char *broker_fault_name(enum broker_fault fault)
+{
+    static const char *const names[BROKER_FAULTS] = {
+        [BROKER_FAULT_SLOW] = "slow",
+        [BROKER_FAULT_FULL] = "full",
+        [BROKER_FAULT_FAILING] = "failing"};
+
+    return names[fault];
+}
+
+enum broker_fault broker_fault_find(struct str name)
+{
+    for (int i = BROKER_FAULT_NONE + 1; i < BROKER_FAULTS; i++) {
+        if (str_eq(name, str_of(broker_fault_name((enum broker_fault)i)))) {
+            return (enum broker_fault)i;
+        }
+    }
+    return BROKER_FAULT_NONE;
+}
+
 bool broker_ids_eq(const int32_t *a, int32_t a_count, const int32_t *b,
                    int32_t b_count)
 {
@@ -158,6 +185,9 @@ uint64_t broker_fingerprint(uint64_t h, const struct broker *broker)
     fingerprint_int(&h, broker->disk_id);
     fingerprint_int(&h, broker->min_insync);
     fingerprint_int(&h, broker->is_async);
+    if (broker->fault != BROKER_FAULT_NONE) {
+        fingerprint_text(&h, str_of(broker_fault_name(broker->fault)));
+    }
     for (int i = 0; i < THROTTLE_RATES; i++) {
         if (broker->throttles[i] != 0) {
             fingerprint_int(&h, i);

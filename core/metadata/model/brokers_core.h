@@ -28,6 +28,16 @@ enum broker_state {
     BROKER_FENCED,
 };
 
+/* Why a broker has stepped back: see election_core.h. The numbers are stored in
+ * commands, and travel in heartbeats. */
+enum broker_fault {
+    BROKER_FAULT_NONE,
+    BROKER_FAULT_SLOW,
+    BROKER_FAULT_FULL,
+    BROKER_FAULT_FAILING, /* its reads fail */
+    BROKER_FAULTS,
+};
+
 struct broker {
     int32_t id;
     struct str rack; /* null: none */
@@ -37,6 +47,7 @@ struct broker {
     const struct broker_listener *listeners;
     int32_t listeners_count;
     enum broker_state state;
+    enum broker_fault fault; /* of its disk, in this run */
     bool is_leaving;    /* its replicas move away; this outlasts a restart */
     int64_t disk_id;    /* the generation of its data folder */
     int32_t min_insync; /* its default for topics; 0: not set */
@@ -66,6 +77,8 @@ const struct broker *brokers_find(const struct brokers *list, int32_t id);
 bool brokers_is_live(const struct brokers *list, int32_t id);
 /* Whether the broker is registered and not leaving. list: may be NULL. */
 bool brokers_is_staying(const struct brokers *list, int32_t id);
+/* Whether the broker is registered and has a fault. list: may be NULL. */
+bool brokers_has_stepped_back(const struct brokers *list, int32_t id);
 /* How many brokers are not leaving, live or not. list: may be NULL. */
 int32_t brokers_count_staying(const struct brokers *list);
 
@@ -77,6 +90,11 @@ struct str broker_address_text(struct arena *arena, struct str host,
 const char *broker_state_name(enum broker_state state);
 /* The reverse; false for any other name. */
 MUST_USE bool broker_state_find(struct str name, enum broker_state *out);
+
+/* "slow", "full" or "failing"; NULL for BROKER_FAULT_NONE. */
+const char *broker_fault_name(enum broker_fault fault);
+/* The reverse; BROKER_FAULT_NONE for any other name. */
+enum broker_fault broker_fault_find(struct str name);
 
 /* Whether id is among ids: the replicas of a partition, its ISR, ... */
 static inline bool broker_ids_have(const int32_t *ids, int32_t count,

@@ -87,6 +87,8 @@ enum broker_change {
     BROKER_CHANGE_LEAVE = 4,      /* refused if no other broker stays */
     BROKER_CHANGE_STAY = 5,       /* takes LEAVE back */
     BROKER_CHANGE_UNREGISTER = 6, /* refused while it holds replicas */
+    /* Plus an enum broker_fault, from feature level 11 on. */
+    BROKER_CHANGE_FAULT = 16,
 };
 
 /* Of alter_isr: a follower has records that its leader lacks. These numbers are

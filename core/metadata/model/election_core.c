@@ -200,10 +200,24 @@ static struct ids election_whole(const struct round *r, struct ids ids)
     return ids_minus(r, ids_minus(r, ids, r->own.damaged), r->journal.damaged);
 }
 
-static void election_find_leader(struct round *r)
+/* The in-sync replicas that may lead. Damage counts before a disk's fault. */
+static struct ids election_fittest(const struct round *r)
 {
     struct ids whole = election_whole(r, r->own.isr);
-    struct ids best = whole.count > 0 ? whole : r->own.isr;
+    struct ids able = whole.count > 0 ? whole : r->own.isr;
+    struct ids healthy = able;
+
+    for (int32_t i = 0; i < able.count; i++) {
+        if (brokers_has_stepped_back(r->e->brokers, able.items[i])) {
+            healthy = ids_minus(r, healthy, IDS_ONE(able.items[i]));
+        }
+    }
+    return healthy.count > 0 ? healthy : able;
+}
+
+static void election_find_leader(struct round *r)
+{
+    struct ids best = election_fittest(r);
 
     if (ids_have(best, r->leader)) {
         return;
@@ -278,6 +292,56 @@ static void election_advance_move(struct round *r)
         election_drop_replicas(r, r->removing);
         r->adding = IDS_NONE;
         election_find_leader(r);
+    }
+}
+
+/* Whether a move keeps the replica, and waits for no healthy one. */
+static bool election_move_awaits(const struct brokers *brokers,
+                                 const struct topic_partition *p, int32_t id)
+{
+    for (int32_t i = 0; i < p->adding_count; i++) {
+        if (!ids_have(IDS(p, isr), p->adding[i]) &&
+            !brokers_has_stepped_back(brokers, p->adding[i])) {
+            return false;
+        }
+    }
+    return topic_partition_is_moving(p) && !ids_have(IDS(p, removing), id);
+}
+
+bool election_spares(const struct brokers *brokers,
+                     const struct topic_partition *p, int32_t id)
+{
+    int32_t healthy = 0;
+
+    if (!brokers_has_stepped_back(brokers, id)) {
+        return false;
+    }
+    for (int32_t i = 0; i < p->isr_count; i++) {
+        healthy += !brokers_has_stepped_back(brokers, p->isr[i]) &&
+                   !ids_have(IDS(p, damaged), p->isr[i]);
+    }
+    return healthy >= MAX(p->min_insync, 1) &&
+           !election_move_awaits(brokers, p, id);
+}
+
+static void election_demote_spared(struct round *r)
+{
+    struct topic_partition now = {.isr = r->own.isr.items,
+                                  .isr_count = r->own.isr.count,
+                                  .damaged = r->own.damaged.items,
+                                  .damaged_count = r->own.damaged.count,
+                                  .adding = r->adding.items,
+                                  .adding_count = r->adding.count,
+                                  .removing = r->removing.items,
+                                  .removing_count = r->removing.count,
+                                  .min_insync = election_min_insync(
+                                      r, r->replicas.count - r->adding.count)};
+
+    for (int32_t i = 0; i < r->replicas.count; i++) {
+        if (election_spares(r->e->brokers, &now, r->replicas.items[i])) {
+            election_demote(r, IDS_ONE(r->replicas.items[i]));
+            election_find_leader(r);
+        }
     }
 }
 
@@ -371,6 +435,7 @@ static void election_finish(struct round *r)
         !election_awaits_repair(r)) {
         election_advance_move(r);
     }
+    election_demote_spared(r);
     min_insync = election_min_insync(r, r->replicas.count - r->adding.count);
     if (r->own.isr.count >= min_insync) {
         r->own.elr = IDS_NONE;
@@ -662,7 +727,7 @@ enum err election_elect(const struct election *e, int32_t broker_id,
         brokers_is_live(e->brokers, broker_id)) {
         return election_force(e, broker_id);
     }
-    if (!ids_have(election_whole(&r, r.own.isr), id)) {
+    if (!ids_have(election_whole(&r, election_fittest(&r)), id)) {
         return broker_id == -1 && !is_unclean
                    ? ERR_PREFERRED_LEADER_NOT_AVAILABLE
                    : ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;

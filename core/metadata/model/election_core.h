@@ -17,6 +17,10 @@
  * where it is when all are damaged. A move drops no replica while the remaining
  * ones may need it for a repair.
  *
+ * A broker *steps back* while its disk has a fault. It then leads only while no
+ * other replica can, and is *spared* the ISR while min_insync healthy replicas
+ * are in it. It goes on copying, and joins as soon as it is needed.
+ *
  * Each function changes the partition in place and raises its partition_epoch
  * if anything changed. It never writes to the old lists. A refusal changes
  * nothing. Pure; any thread.
@@ -42,6 +46,11 @@ struct election {
     bool shares_start;   /* from feature level 9 on */
     struct arena *arena; /* holds the new lists */
 };
+
+/* Whether the broker's replica and its journal must stay out of their ISRs. A
+ * replica that a move waits for may join. */
+bool election_spares(const struct brokers *brokers,
+                     const struct topic_partition *partition, int32_t id);
 
 /* Follows the states of the brokers and min_insync. Call it for a new
  * partition, and after either has changed. */
@@ -103,8 +112,9 @@ void election_mark_damage(const struct election *e,
 MUST_USE enum err election_raise_start(struct topic_partition *of,
                                        int32_t leader_epoch, int64_t offset);
 
-/* Makes a whole in-sync replica the leader. broker_id: -1 for the preferred
- * one. is_unclean: instead, gives a partition without a leader to the named
+/* Makes a whole in-sync replica the leader, but none that has stepped back
+ * while another one can lead. broker_id: -1 for the preferred one.
+ * is_unclean: instead, gives a partition without a leader to the named
  * live replica. Errors: ERR_ELECTION_NOT_NEEDED,
  * ERR_PREFERRED_LEADER_NOT_AVAILABLE, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE. */
 MUST_USE enum err election_elect(const struct election *e, int32_t broker_id,

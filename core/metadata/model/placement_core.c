@@ -132,15 +132,18 @@ enum err placement_make(const struct brokers *brokers, int32_t partitions,
     return ERR_NONE;
 }
 
-static void placement_select(const struct brokers *cluster, bool only_live,
-                             struct brokers *out)
+enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
+
+static void placement_select(const struct brokers *cluster,
+                             enum placement_demand demand, struct brokers *out)
 {
     out->count = 0;
     for (int32_t i = 0; i < cluster->count; i++) {
         const struct broker *broker = &cluster->items[i];
 
         if (!broker->is_leaving &&
-            (!only_live || broker->state == BROKER_LIVE)) {
+            (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
+            (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE)) {
             out->items[out->count++] = *broker;
         }
     }
@@ -155,9 +158,12 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
 
     usable.items = arena_array(&usable.arena, (size_t)cluster->count,
                                sizeof(*usable.items));
-    placement_select(cluster, true, &usable);
+    placement_select(cluster, PLACEMENT_HEALTHY, &usable);
     if (usable.count < replicas) {
-        placement_select(cluster, false, &usable);
+        placement_select(cluster, PLACEMENT_LIVE, &usable);
+    }
+    if (usable.count < replicas) {
+        placement_select(cluster, PLACEMENT_ANY, &usable);
     }
     err = placement_make(&usable, partitions, replicas, start, out, why);
     arena_reset(&usable.arena);

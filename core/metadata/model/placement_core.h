@@ -25,7 +25,8 @@ MUST_USE enum err placement_make(const struct brokers *brokers,
                                  uint64_t start, int32_t *out, struct why *why);
 
 /* The same over the brokers of a cluster. Leaving brokers get no replicas;
- * brokers that are down get some only if there are too few live ones. */
+ * brokers that have stepped back, and then those that are down, get some only
+ * if there are too few others. */
 MUST_USE enum err placement_choose(const struct brokers *cluster,
                                    int32_t partitions, int16_t replicas,
                                    uint64_t start, int32_t *out,

@@ -759,6 +759,14 @@ bool topic_name_is_lanes(struct str name)
            memcmp(name.ptr, LANES_PREFIX, TOPIC_LANES_PREFIX_BYTES) == 0;
 }
 
+struct str topic_name_of_owner(struct str name)
+{
+    return topic_name_is_lanes(name)
+               ? str_sub(name.ptr + TOPIC_LANES_PREFIX_BYTES,
+                         name.len - TOPIC_LANES_PREFIX_BYTES)
+               : name;
+}
+
 struct str topic_name_of_lanes(struct str name, char into[TOPIC_NAME_BYTES_MAX])
 {
     if (name.len > TOPIC_LANES_OF_BYTES_MAX) {

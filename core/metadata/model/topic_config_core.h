@@ -191,7 +191,9 @@ struct str topic_name_key(struct str name, char into[TOPIC_NAME_BYTES_MAX]);
 
 /* The topic "__lanes.NAME" holds the journals of the lanes of topic NAME. */
 bool topic_name_is_lanes(struct str name);
-/* Its name, in into; null when NAME is too long to have one. */
+/* NAME for that topic; any other name gives itself. */
+struct str topic_name_of_owner(struct str name);
+/* The name of that topic, in into; null when NAME is too long to have one. */
 struct str topic_name_of_lanes(struct str name,
                                char into[TOPIC_NAME_BYTES_MAX]);
 /* "NAME.dlq", in into; null when NAME is too long to have one. */

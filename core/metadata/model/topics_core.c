@@ -444,12 +444,9 @@ struct topic *topics_find_lanes(const struct topics *topics,
 const struct topic *topics_find_owner(const struct topics *topics,
                                       const struct topic *topic)
 {
-    if (!topic->is_lanes) {
-        return topic;
-    }
-    return topics_find(topics,
-                       str_sub(topic->name.ptr + TOPIC_LANES_PREFIX_BYTES,
-                               topic->name.len - TOPIC_LANES_PREFIX_BYTES));
+    return topic->is_lanes
+               ? topics_find(topics, topic_name_of_owner(topic->name))
+               : topic;
 }
 
 struct topic *topics_replace(struct topics *topics, struct topic *after)

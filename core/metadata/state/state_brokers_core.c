@@ -41,6 +41,11 @@ static void state_put_broker(struct state_step *step,
         rows_i64(step->rows, broker->is_async);
         rows_i64(step->rows, broker->id);
     }
+    if (broker->fault != BROKER_FAULT_NONE) {
+        rows_add(step->rows, ROW_BROKER_FAULT);
+        rows_text(step->rows, str_of(broker_fault_name(broker->fault)));
+        rows_i64(step->rows, broker->id);
+    }
     step->state->brokers = brokers_with(before, broker);
     brokers_unref(before);
     step->result->brokers_changed = true;
@@ -345,6 +350,17 @@ static enum err state_shift_broker(struct state_step *step,
     return ERR_NONE;
 }
 
+static enum err state_set_fault(struct state_step *step, struct broker *broker,
+                                enum broker_fault fault)
+{
+    if (broker->fault != fault) {
+        broker->fault = fault;
+        state_put_broker(step, broker);
+        state_reelect(step, broker->id, NULL);
+    }
+    return ERR_NONE;
+}
+
 static enum err state_check_others_stay(struct state_step *step,
                                         const struct broker *broker)
 {
@@ -412,6 +428,13 @@ enum err state_change_broker(struct state_step *step,
         return err;
     }
     broker = *brokers_find(step->state->brokers, c->broker_id);
+    if (step->state->schema_version >= STATE_SCHEMA_OF_DISK_FAULTS &&
+        c->change >= BROKER_CHANGE_FAULT &&
+        c->change < BROKER_CHANGE_FAULT + BROKER_FAULTS) {
+        return state_set_fault(
+            step, &broker,
+            (enum broker_fault)(c->change - BROKER_CHANGE_FAULT));
+    }
     switch (c->change) {
     case BROKER_CHANGE_FENCE:
         return state_shift_broker(step, &broker, broker.state, BROKER_FENCED);

@@ -48,6 +48,7 @@ enum {
     STATE_SCHEMA_OF_PROGRESS = 11, /* of offsets */
     STATE_SCHEMA_OF_ALERTS = 11,
     STATE_SCHEMA_OF_CUTS = 11,
+    STATE_SCHEMA_OF_DISK_FAULTS = 11,
     STATE_SCHEMA_OF_BARRIERS = 11,   /* keep_order and active_partitions */
     STATE_SCHEMA_OF_GROWTH = 11,     /* groups get offsets in new partitions */
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */

@@ -556,6 +556,7 @@ static void broker_metadata_ready(void *arg,
         server->loops, server->controller, server->replicas, server->route});
     server->scrub = scrub_open(&(struct scrub_options){
         .controller = server->controller,
+        .step_back = server->step_back,
         .replicas = server->replicas,
         .data_folder = settings->node.data_dir,
         .bytes_per_second = settings->storage.scan_bytes_per_second,
@@ -700,6 +701,7 @@ static void broker_start(void *arg)
     server->digest_check = digest_check_open(server->controller);
     server->auto_balance = auto_balance_open(server->controller);
     server->hold_expiry = hold_expiry_open(server->controller);
+    server->step_back = step_back_open(server->controller);
     if (controller_start(server->controller,
                          replica_manager_calls(server->replica_manager),
                          broker_metadata_ready, &why) != ERR_NONE) {

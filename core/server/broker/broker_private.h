@@ -57,6 +57,7 @@ struct server {
     struct txn_link *txn_link;
     struct controller_task *auto_balance;
     struct controller_task *hold_expiry;
+    struct step_back *step_back;
     struct scrub *scrub;
     struct activity *activity;
     struct history *history;

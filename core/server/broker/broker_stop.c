@@ -126,6 +126,7 @@ static void broker_close_controller(struct server *server)
 {
     controller_task_close(server->auto_balance);
     controller_task_close(server->hold_expiry);
+    step_back_close(server->step_back);
     controller_task_close(server->digest_check);
     internal_topics_close(server->internal_topics);
     controller_close(server->controller, broker_controller_closed, server);

@@ -63,11 +63,6 @@ static void problems_check_speed(struct problems *problems)
 {
     const struct disk_reading *disk = &problems->disk;
     struct arena *arena = problems->arena;
-    const char *meanwhile =
-        controller_is_clustered(problems->options->controller)
-            ? ". If producers time out and the other replicas are in sync, "
-              "stop that broker meanwhile"
-            : "";
 
     if (problems_is_hanging(disk)) {
         problems->is_disk_slow = true;
@@ -87,12 +82,8 @@ static void problems_check_speed(struct problems *problems)
                          (long long)disk->spell.average_ms,
                          units_duration_about(arena, disk->now_ms -
                                                          disk->spell.first_ms)),
-            arena_printf(arena,
-                         "compare `iostat -x 1` with the volume's limits: "
-                         "raise its IOPS or throughput, move other programs "
-                         "off it, or replace it%s",
-                         meanwhile)
-                .ptr);
+            "compare `iostat -x 1` with the volume's limits: raise its IOPS "
+            "or throughput, move other programs off it, or replace it");
     }
 }
 

@@ -180,6 +180,8 @@ bool metrics_gather_broker(struct metrics *m)
         m->broker[BROKER_BROKERS_LIVE] +=
             m->image->brokers->items[i].state == BROKER_LIVE;
     }
+    m->broker[BROKER_STEPPED_BACK] = brokers_has_stepped_back(
+        m->image->brokers, controller_node_id(controller));
     m->broker[BROKER_SCAN_BYTES] = (double)scan.scanned_bytes;
     m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
     m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;

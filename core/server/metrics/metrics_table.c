@@ -55,6 +55,10 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_DISK_FULL] = {"tidemark_disk_full", "gauge",
                           "1: the volume is full and records are refused.",
                           NULL},
+    [BROKER_STEPPED_BACK] = {"tidemark_stepped_back", "gauge",
+                             "1: this broker has stepped back, because its "
+                             "disk is slow, full or failing.",
+                             NULL},
     [BROKER_DISK_SLOW] = {"tidemark_disk_slow", "gauge",
                           "1: for 10 s, most syncs have taken 50 ms or more, "
                           "or a call to the disk has not returned.",

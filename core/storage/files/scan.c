@@ -43,6 +43,11 @@ static enum err scan_fill(struct scan *scan, uint64_t position, size_t bytes,
     want = (size_t)MIN(scan->end - position, (uint64_t)want);
     err = file_read(scan->file, position + kept, scan->block + kept,
                     want - kept, &got, why);
+    /* An unreadable sector must not count against the batches before it. */
+    if (err == ERR_DISK && want > bytes && bytes > kept) {
+        err = file_read(scan->file, position + kept, scan->block + kept,
+                        bytes - kept, &got, why);
+    }
     scan->block_at = position;
     scan->block_bytes = err ? 0 : kept + got;
     scan->read_bytes += got;

@@ -75,7 +75,7 @@ static void verify_take_segment(struct verify_job *job, uint32_t at)
     job->segment = segment;
     job->is_closed = segment != log_active(log);
     job->bytes = segment_bytes(segment);
-    job->end_offset = log_segment_end(log, at);
+    job->verify->segment_end = job->end_offset = log_segment_end(log, at);
     if (job->is_closed &&
         !log_damage_in(log, segment->base, job->end_offset, NULL)) {
         job->batches_end = segment->end_offset;
@@ -263,6 +263,7 @@ void verify_slice(struct verify *verify)
     struct log *log = verify->log;
 
     verify->begin = verify->damaged = verify->next = verify->from;
+    verify->segment_end = 0;
     verify->read_bytes = 0;
     verify->rebuilt = 0;
     verify->lacks_count = 0;

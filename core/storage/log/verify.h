@@ -33,8 +33,9 @@ struct verify {
      * and [damaged, next) is on the damage list. */
     int64_t begin;
     int64_t damaged;
-    int64_t next;      /* after a rebuild it is from: verify that again */
-    bool is_compacted; /* after checks_files: it is, or it once was */
+    int64_t next;        /* after a rebuild it is from: verify that again */
+    int64_t segment_end; /* of the segment that it has read; 0: none */
+    bool is_compacted;   /* after checks_files: it is, or it once was */
     uint64_t read_bytes;
     uint32_t rebuilt; /* files; why names them */
     /* The first ranges that a rebuild has put on the damage list. */

@@ -110,21 +110,6 @@ struct segment_damage verify_skip_damage(struct scan *scan, int64_t low,
     return damage;
 }
 
-/* After a failed read it tries again sector by sector, so that an unreadable
- * sector does not count against the batches before it. */
-static enum err verify_next(struct verify_job *job, struct scan *scan,
-                            int64_t low, struct scan_batch *batch)
-{
-    enum err err = scan_next_in(scan, low, job->high, batch, &job->what);
-
-    if (err == ERR_DISK && scan->capacity > VERIFY_SECTOR_BYTES) {
-        scan->capacity = VERIFY_SECTOR_BYTES;
-        scan->block_bytes = 0;
-        err = scan_next_in(scan, low, job->high, batch, &job->what);
-    }
-    return err;
-}
-
 static enum err verify_take(struct verify_job *job, struct scan *scan,
                             const struct scan_batch *batch)
 {
@@ -184,7 +169,7 @@ static enum err verify_walk(struct verify_job *job, struct scan *scan)
             low = MAX(low, damage.end_offset);
             continue;
         }
-        err = verify_next(job, scan, low, &batch);
+        err = scan_next_in(scan, low, job->high, &batch, &job->what);
         if (!err) {
             low = batch_last_offset(&batch.header) + 1;
             err = low > verify->begin && low <= job->to

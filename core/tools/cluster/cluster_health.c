@@ -50,7 +50,12 @@ const char *cluster_health_of_broker(const struct cluster_view *view,
     if (broker->state == BROKER_FENCED) {
         return "down";
     }
-    return broker->is_leaving ? "leaving" : broker_state_name(broker->state);
+    if (broker->is_leaving) {
+        return "leaving";
+    }
+    return broker->state == BROKER_LIVE && broker->fault != BROKER_FAULT_NONE
+               ? "stepped-back"
+               : broker_state_name(broker->state);
 }
 
 static void health_add(struct health *h, struct str text, struct str remedy)
@@ -188,6 +193,28 @@ static struct str health_down_remedy(struct health *h,
                   .ptr);
 }
 
+static void health_add_stepped_back(struct health *h,
+                                    const struct broker *broker)
+{
+    static const char *const remedies[BROKER_FAULTS] = {
+        [BROKER_FAULT_SLOW] = "its disk has been as quick as the others for "
+                              "half a minute; `iostat -x 1` shows its load",
+        [BROKER_FAULT_FULL] = "its disk has room",
+        [BROKER_FAULT_FAILING] = "no read has failed for half a minute; its "
+                                 "log and `dmesg` name the errors"};
+
+    health_add(h,
+               arena_printf(h->arena,
+                            "broker %d has stepped back, because its disk is "
+                            "%s: where enough other replicas are in sync, it "
+                            "does not lead and producers do not wait for it",
+                            broker->id, broker_fault_name(broker->fault)),
+               arena_printf(h->arena,
+                            "it goes on copying, and returns automatically "
+                            "when %s",
+                            remedies[broker->fault]));
+}
+
 static void health_check_brokers(struct health *h,
                                  const struct cluster_problem *reported)
 {
@@ -199,6 +226,8 @@ static void health_check_brokers(struct health *h,
         if (brokers->items[i].state == BROKER_FENCED) {
             health_add(h, arena_printf(h->arena, "broker %d is down", id),
                        health_down_remedy(h, reported, id));
+        } else if (brokers->items[i].fault != BROKER_FAULT_NONE) {
+            health_add_stepped_back(h, &brokers->items[i]);
         }
     }
 }

@@ -111,7 +111,7 @@ def test_a_slow_disk_is_named_until_it_is_quick(new_cluster, size):
         assert (problem["problem"], problem["broker"]) == ("disk", 1)
         assert int(re.search(r"about (\d+) ms", problem["text"])[1]) >= 100
         assert "the disk of broker 1 is slow" in doctor(asked)
-        assert ("stop that broker" in problem["remedy"]) == (size > 1)
+        assert "raise its IOPS" in problem["remedy"]
         status(asked, code=0)
         one.wait_says("this broker's disk is slow")
         assert (

@@ -11,7 +11,7 @@ import { COPY_COLUMNS, HEALTH, IS_COUNTED, MOVING, brokerBadge, withHealth } fro
 const PARTITION_ROWS = 20;
 const DISK_WARN_SHARE = 0.85;
 
-const BROKERS = sql`select broker_id, rack, state, leaving, registered_at,
+const BROKERS = sql`select *,
   (select iif(instr(host, ':'), '[' || host || ']', nullif(host, '')) || ':' || port
       from broker_listeners l where l.broker_id = b.broker_id order by place) as address
   from brokers b order by broker_id`;

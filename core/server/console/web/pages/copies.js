@@ -58,7 +58,7 @@ export const COPY_COLUMNS = [
  * @returns {Row}
  */
 export function withHealth(broker, [{ controller }, ...members]) {
-  let health = broker.state === "fenced" ? "down" : broker.leaving ? "leaving" : broker.state;
+  let health = broker.state === "fenced" ? "down" : broker.leaving ? "leaving" : broker.stepped_back ? "stepped back" : broker.state;
   if (controller === null) health = members.find(({ id }) => id === broker.broker_id)?.reachable ? "live" : "unreachable";
   return { ...broker, health, isUp: !["down", "unreachable"].includes(health), isController: controller === broker.broker_id };
 }

@@ -26,7 +26,7 @@ const BEHIND = sql`select group_id, ${LAG_SUMS}
     select group_id from lag group by group_id having sum(lag) > 0 order by sum(lag) desc, group_id limit ${GROUPS_SHOWN})
   group by group_id order by lag desc, group_id`;
 
-const BROKERS = sql`select broker_id, state, leaving,
+const BROKERS = sql`select *,
     (select iif(instr(host, ':'), '[' || host || ']', nullif(host, '')) || ':' || port
       from broker_listeners l where l.broker_id = b.broker_id order by place) as address,
     (select count(*) from partitions where leader = broker_id and ${IS_COUNTED}) as leads

@@ -1,0 +1,17 @@
+/* read_errors.h - tells one loop of each file that the machine's disk has
+ * failed to open or read, whichever thread tried it. A miss (cached.h), a
+ * missing file and a lack of descriptors are not such failures. */
+#ifndef RUN_READ_ERRORS_H
+#define RUN_READ_ERRORS_H
+
+struct loop;
+
+/* path, text: borrowed for the call. */
+typedef void (*read_errors_cb)(void *arg, const char *path, const char *text);
+
+/* On that loop. A process has one watch; heard NULL ends it. */
+void read_errors_watch(struct loop *loop, read_errors_cb heard, void *arg);
+/* Any thread. text: the whole sentence for the operator. */
+void read_errors_note(const char *path, const char *text);
+
+#endif

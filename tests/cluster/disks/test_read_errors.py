@@ -1,0 +1,77 @@
+"""A read that fails is noticed at once, without the background scan."""
+
+import time
+
+import calls
+import pytest
+import records
+from damage import (
+    ALL,
+    COUNT,
+    consume,
+    fill,
+    problems,
+    segment_files,
+    wait_whole,
+)
+from folders import said
+from sick_disks import start_with_disks
+
+from cluster import until
+
+NO_SCAN = {"storage.scan_rate": 0}
+TRUSTED_S = 1.1  # until then, a broker sends new bytes unseen
+
+
+def start(new_cluster, replicas, topic="t", **configs):
+    cluster = new_cluster(len(replicas), **NO_SCAN)
+    disk = start_with_disks(cluster)[1]
+    fill(cluster, topic, replicas, **configs)
+    time.sleep(TRUSTED_S)
+    return cluster, disk
+
+
+@pytest.mark.parametrize("segment", [0, -1], ids=["oldest", "active"])
+def test_consumers_get_all_records_despite_a_bad_sector(new_cluster, segment):
+    cluster, disk = start(new_cluster, (1, 2, 3), "a-b")
+    disk.fail_reads(segment_files(cluster[1], "a-b")[segment], 204_800, 4096)
+    assert consume(cluster, "a-b", COUNT) == ALL
+    assert "Input/output error; look for errors of the disk" in said(cluster[1])
+    wait_whole(cluster, "a-b")
+    until("it leads again", lambda: cluster.leader("a-b").id == 1)
+    assert cluster.read("a-b") == ALL
+
+
+def test_the_only_copy_loses_only_the_batch_of_a_bad_sector(new_cluster):
+    cluster, disk = start(new_cluster, (1,))
+    disk.fail_reads(segment_files(cluster[1], "t")[0], 250_000, 4096)
+    assert consume(cluster, "t", 20) == ALL[:20]
+    until(
+        "the status names the batch",
+        lambda: problems(cluster[1], "lost") == [(1, "t", 20, 29)],
+    )
+    assert cluster.read("t", offset=30) == ALL[30:]
+
+
+@pytest.mark.parametrize("suffix", ["index", "timeindex"])
+def test_an_unreadable_index_is_rebuilt(new_cluster, suffix):
+    cluster, disk = start(new_cluster, (1,))
+    cluster[1].stop()
+    start_with_disks(cluster)
+    with cluster[1].connect() as connection:
+        part = calls.fetch(connection, "t", 150, part_high=1)
+    stamp = next(iter(records.batches(part["Records"]))).max_timestamp
+    for path in segment_files(cluster[1], "t", suffix)[:-1]:
+        disk.fail_reads(path)
+
+    def is_rebuilt():
+        with cluster[1].connect() as connection:
+            calls.fetch(connection, "t", 150)
+            connection.call("ListOffsets", 4, ReplicaId=-1, Topics=[{
+                "Name": "t",
+                "Partitions": [{"PartitionIndex": 0, "Timestamp": stamp}]}])
+        return "rebuilt" in said(cluster[1])
+
+    until("the index is rebuilt", is_rebuilt)
+    assert cluster.read("t", offset=150) == ALL[150:]
+    assert not problems(cluster[1], "lost")
