@@ -229,7 +229,7 @@ ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t at)
 
 static long allocate(int fd, int mode, off64_t at, off64_t bytes)
 {
-    GUARDED(fd, (uint64_t)(at + bytes),
+    GUARDED(fd, mode & FALLOC_FL_PUNCH_HOLE ? 0 : (uint64_t)(at + bytes),
             syscall(SYS_fallocate, fd, mode, at, bytes));
 }
 

@@ -10,6 +10,9 @@
  *    another program's: the replay starts over, and syncs each file.
  * 4. Remove the marks, and then the files, oldest first.
  *
+ * If the volume fills during step 2, step 3 runs for the appends so far, and
+ * the files give up the space of these. So the replay needs little free space.
+ *
  * An append is skipped if it lies below the log's flushed point, if retention
  * has deleted its segment, or, in a cluster, if the folder is older than its
  * leader epoch. If a log cannot take an append for any other reason, it has a
@@ -60,6 +63,8 @@ struct redo_log {
 struct redo_file {
     struct wal_name name;
     size_t damaged_bytes;
+    size_t records_end;
+    size_t passed;  /* the current pass is done with the records before it */
     size_t follows; /* so many of the oldest files must be gone before it */
 };
 
@@ -220,8 +225,10 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
             log->files_end = place + 1;
         }
         redo->number++;
+        file->passed = reader.record_at;
         err = pass(redo, log, &record, why);
     }
+    file->passed = file->records_end = reader.records_end;
     file->damaged_bytes = reader.damaged_bytes;
     redo->has_damage |= reader.damaged_bytes > 0;
     mem_free(bytes);
@@ -234,6 +241,9 @@ static enum err redo_read_files(struct redo *redo, redo_pass pass,
     enum err err = ERR_NONE;
 
     redo->number = 0;
+    for (size_t i = 0; i < redo->file_count; i++) {
+        redo->files[i].passed = 0;
+    }
     for (size_t i = 0; !err && i < redo->file_count; i++) {
         err = redo_read_file(redo, &redo->files[i], pass, why);
     }
@@ -407,13 +417,14 @@ static bool redo_check_history(struct redo *redo, struct redo_log *log,
 /* *out stays NULL if the segment is gone: retention has deleted it, or recovery
  * will report it. */
 static enum err redo_open_segment(struct redo *redo, const struct redo_log *log,
-                                  struct file **out, struct why *why)
+                                  int64_t base, struct file **out,
+                                  struct why *why)
 {
     char path[NAMES_PATH_BYTES];
     int64_t modified_ms;
     enum err err;
 
-    names_path(path, log->folder, log->end.base, NAMES_LOG);
+    names_path(path, log->folder, base, NAMES_LOG);
     /* disk_exists() would take a disk error for a missing file. */
     err = disk_modified_ms(redo->disk, path, &modified_ms, why);
     if (err) {
@@ -426,8 +437,9 @@ static enum err redo_sync_segment(struct redo *redo, struct redo_log *log,
                                   struct why *why)
 {
     struct file *file = NULL;
-    enum err err =
-        log->is_unsynced ? redo_open_segment(redo, log, &file, why) : ERR_NONE;
+    enum err err = log->is_unsynced
+                       ? redo_open_segment(redo, log, log->end.base, &file, why)
+                       : ERR_NONE;
 
     if (file != NULL) {
         err = file_sync(file, why);
@@ -442,14 +454,14 @@ static enum err redo_write(struct redo *redo, struct redo_log *log,
 {
     struct iovec part = {(void *)record->batches.ptr, record->batches.len};
     struct file *file = NULL;
-    enum err err = redo_open_segment(redo, log, &file, why);
+    enum err err = redo_open_segment(redo, log, record->point.base, &file, why);
 
     if (file != NULL) {
         err = file_write(file, record->point.position - part.iov_len, &part, 1,
                          why);
         err = file_close_written(file, err, why);
-        log->is_unsynced = true;
-        redo->written_bytes += part.iov_len;
+        log->is_unsynced |= !err;
+        redo->written_bytes += err ? 0 : part.iov_len;
     } else {
         log->lacks_segment = redo->has_loss = true;
     }
@@ -496,21 +508,24 @@ static enum err redo_place(struct redo *redo, struct redo_log *log,
         !redo_check_history(redo, log, record)) {
         return err;
     }
+    if (point->offset > log->stored.offset) {
+        if (point->base != log->end.base) {
+            err = redo_sync_segment(redo, log, why);
+        }
+        if (!err && !redo->is_preview && record->batches.len > 0) {
+            err = redo_write(redo, log, record, why);
+        }
+        if (err) { /* a point may follow, and must not include this append */
+            return err;
+        }
+        if (point->offset > log->end.offset) {
+            log->end = *point;
+        }
+        map_put(&redo->replayed, record->name, log);
+    }
     log->visible = MAX(log->visible, point->visible);
     log->has_appends = true;
-    if (point->offset <= log->stored.offset) {
-        return ERR_NONE;
-    }
-    if (point->base != log->end.base) {
-        err = redo_sync_segment(redo, log, why);
-    }
-    if (point->offset > log->end.offset) {
-        log->end = *point;
-    }
-    map_put(&redo->replayed, record->name, log);
-    return err || redo->is_preview || record->batches.len == 0
-               ? err
-               : redo_write(redo, log, record, why);
+    return ERR_NONE;
 }
 
 /* A disk error in one folder does not keep the other logs from their appends.
@@ -540,7 +555,7 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
 
 /* From now on, recovery takes a bad batch below the last append for damage. A
  * point that has not moved is stored too: after a kill it may be unsynced. */
-static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
+static enum err redo_store_point(struct redo *redo, struct redo_log *log,
                                  struct why *why)
 {
     struct small_files_point point = {.offset = log->end.offset,
@@ -566,6 +581,7 @@ static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
                             : small_files_save_point(redo->disk, log->folder,
                                                      &file, &point, why);
     file_close(file);
+    log->stored.number = point.number;
     return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;
 }
 
@@ -608,27 +624,67 @@ static enum err redo_sync_segments(struct redo *redo, struct why *why)
 static enum err redo_sync_logs(struct redo *redo, struct why *why)
 {
     enum err err = redo_sync_segments(redo, why);
-    size_t count = 0;
     struct str key;
     void *value;
 
     for (size_t at = 0; !err && map_next(&redo->logs, &at, &key, &value);) {
-        const struct redo_log *log = value;
+        struct redo_log *log = value;
 
         if (log->has_appends) {
             err = redo_store_point(redo, log, why);
-            count += log->end.offset > log->stored.offset;
         }
     }
-    err = err ? err : redo_sync_volume(redo, why);
-    if (!err && redo->written_bytes > 0) {
+    return err ? err : redo_sync_volume(redo, why);
+}
+
+/* Frees the space of the appends that were written so far, oldest file first.
+ */
+static enum err redo_make_room(struct redo *redo, struct why *why)
+{
+    enum err err = redo_sync_logs(redo, why);
+
+    for (size_t i = 0; !err && i < redo->file_count; i++) {
+        const struct redo_file *file = &redo->files[i];
+
+        err = wal_name_shrink(redo->disk, redo->folder, file->name,
+                              file->passed, file->records_end, why);
+    }
+    return err;
+}
+
+static enum err redo_append_making_room(struct redo *redo, struct redo_log *log,
+                                        const struct wal_record *record,
+                                        struct why *why)
+{
+    enum err err = redo_append(redo, log, record, why);
+
+    /* Files that are to be kept have appends that no segment has. */
+    if (err != ERR_FULL || redo->is_preview || redo->gaps.count > 0 ||
+        redo->keeps_files) {
+        return err;
+    }
+    err = redo_make_room(redo, why);
+    return err ? err : redo_append(redo, log, record, why);
+}
+
+static void redo_tell_replayed(const struct redo *redo)
+{
+    size_t count = 0;
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; map_next(&redo->logs, &at, &key, &value);) {
+        const struct redo_log *log = value;
+
+        count += log->has_appends && log->end.offset > log->stored.offset;
+    }
+    if (redo->written_bytes > 0) {
         trace(TRACE_INFO,
               "replayed %llu bytes of the write-ahead log into %zu "
               "partition%s",
               (unsigned long long)redo->written_bytes, count,
               count == 1 ? "" : "s");
     }
-    return err;
 }
 
 /* A file that was not replayed in full is kept under another name. After a
@@ -713,7 +769,7 @@ static enum err redo_read(struct redo *redo, struct why *why)
         disk_volume(redo->disk, redo->folder) != 0) {
         (void)!disk_open_volume(redo->disk, redo->folder, &redo->volume, NULL);
     }
-    return err ? err : redo_read_files(redo, redo_append, why);
+    return err ? err : redo_read_files(redo, redo_append_making_room, why);
 }
 
 enum err redo_preview(struct disk *disk, const char *folder, struct redo **out,
@@ -788,6 +844,9 @@ static enum err redo_try(struct redo *redo, struct why *why)
         return err;
     }
     err = err ? err : redo_sync_logs(redo, why);
+    if (!err) {
+        redo_tell_replayed(redo);
+    }
     if (!err && redo->gaps.count > 0) {
         if (!redo->skips_gaps) {
             return ERR_NONE;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/hole.h"
 #include "storage/wal/wal_record_core.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -84,6 +85,44 @@ enum err wal_path_remove(struct disk *disk, const char *path, struct why *why)
     err = err ? err : file_sync(file, why);
     file_close(file);
     return err && !file_err_passes(err) ? err : disk_remove(disk, path, why);
+}
+
+/* The record is no longer than any other, and lies within one sector. */
+static enum err wal_write_replayed(struct file *file, uint64_t salt,
+                                   size_t from, struct why *why)
+{
+    struct wal_record record = {
+        .kind = WAL_REPLAYED, .name = STR_LIT("-"), .point.position = from};
+    uint8_t bytes[WAL_HEADER_BYTES + 1];
+    struct iovec part = {bytes, sizeof(bytes)};
+    enum err err;
+
+    wal_record_encode(&record, bytes);
+    wal_records_seal(bytes, sizeof(bytes), salt, 0);
+    err = file_write(file, 0, &part, 1, why);
+    return err ? err : file_sync(file, why);
+}
+
+enum err wal_name_shrink(struct disk *disk, const char *folder,
+                         struct wal_name name, size_t from, size_t end,
+                         struct why *why)
+{
+    char *path = wal_name_path(folder, name);
+    struct file *file = NULL;
+    enum err err = file_open(disk, path, FILE_WRITE, &file, why);
+
+    err = err ? err : file_truncate(file, end, why);
+    if (!err && from > 0) {
+        err = wal_write_replayed(file, name.salt, from, why);
+    }
+    if (!err) {
+        hole_punch(file, WAL_HEADER_BYTES + 1, from);
+        /* Some file systems reuse freed blocks only after a sync. */
+        err = file_sync(file, why);
+    }
+    file_close(file);
+    mem_free(path);
+    return err;
 }
 
 static struct wal_name wal_files_next_name(struct wal_files *files)

@@ -69,6 +69,12 @@ char *wal_name_path(const char *folder, struct wal_name name);
  * Errors: ERR_NOT_FOUND, ERR_FULL, ERR_DISK. */
 MUST_USE enum err wal_path_remove(struct disk *disk, const char *path,
                                   struct why *why);
+/* Frees the space outside the records from `from` up to `end`. The records
+ * before them must be obsolete, also after a crash.
+ * Errors: ERR_FULL, ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err wal_name_shrink(struct disk *disk, const char *folder,
+                                  struct wal_name name, size_t from, size_t end,
+                                  struct why *why);
 
 /* Seals the records, writes them and syncs them.
  * Errors: ERR_FULL, ERR_LIMIT, ERR_DISK. */

@@ -66,12 +66,14 @@ void wal_records_seal(uint8_t *records, size_t bytes, uint64_t salt,
 }
 
 /* Whether the record names a place inside the folder of all logs. */
-static bool wal_record_is_sound(const struct wal_record *record)
+static bool wal_record_is_sound(const struct wal_record *record,
+                                size_t position)
 {
     const struct wal_point *point = &record->point;
     struct str name = record->name;
 
-    return (record->kind == WAL_APPEND || record->kind == WAL_FORGET) &&
+    return (record->kind == WAL_APPEND || record->kind == WAL_FORGET ||
+            (record->kind == WAL_REPLAYED && position == 0)) &&
            name.len > 0 && memchr(name.ptr, '/', name.len) == NULL &&
            memchr(name.ptr, '\0', name.len) == NULL &&
            !str_eq(name, STR_LIT(".")) && !str_eq(name, STR_LIT("..")) &&
@@ -118,7 +120,7 @@ static size_t wal_reader_decode(const struct wal_reader *reader,
         .point = wal_point_decode(at),
         .batches = str_sub(at + head, length - head)};
     memcpy(&out->topic_id, at + WAL_TOPIC_AT, sizeof(struct uuid));
-    return wal_record_is_sound(out) ? length : 0;
+    return wal_record_is_sound(out, position) ? length : 0;
 }
 
 /* The next position at which a record may begin, or the end of the file. */
@@ -136,10 +138,16 @@ static size_t wal_reader_search(const struct wal_reader *reader, size_t from)
 void wal_reader_init(struct wal_reader *reader, struct str file, uint64_t salt)
 {
     struct wal_record record;
+    size_t first;
 
     *reader = (struct wal_reader){.file = file};
     bytes_put_u64(reader->salt, salt);
-    for (size_t at = 0; at < file.len;) {
+    first = wal_reader_decode(reader, 0, &record);
+    if (first > 0 && record.kind == WAL_REPLAYED) {
+        reader->position = MIN(MAX(record.point.position, first), file.len);
+        reader->records_end = reader->position;
+    }
+    for (size_t at = reader->position; at < file.len;) {
         size_t length = wal_reader_decode(reader, at, &record);
 
         if (length == 0) {
@@ -159,6 +167,7 @@ bool wal_reader_next(struct wal_reader *reader, struct wal_record *out)
         size_t length = wal_reader_decode(reader, at, out);
 
         if (length > 0) {
+            reader->record_at = at;
             reader->position += length;
             if (!reader->is_torn || out->kind == WAL_FORGET) {
                 return true;

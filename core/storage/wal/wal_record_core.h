@@ -16,6 +16,9 @@
  * A write begins only after the sync of the one before. So bad bytes are damage
  * if a later write follows them, and otherwise a torn tail.
  *
+ * A replay on a full volume overwrites the first record with WAL_REPLAYED, and
+ * frees the bytes up to its position. Older programs take those for damage.
+ *
  * Pure. */
 #ifndef WAL_WAL_RECORD_CORE_H
 #define WAL_WAL_RECORD_CORE_H
@@ -29,8 +32,9 @@ enum {
 };
 
 enum wal_kind {
-    WAL_APPEND = 1, /* batches, if any, and the flushed point behind them */
-    WAL_FORGET = 2, /* all earlier records of this log are obsolete */
+    WAL_APPEND = 1,   /* batches, if any, and the flushed point behind them */
+    WAL_FORGET = 2,   /* all earlier records of this log are obsolete */
+    WAL_REPLAYED = 3, /* only at 0: the next record is at point.position */
 };
 
 /* Where a log ends: the fields of its flushed point. */
@@ -63,11 +67,12 @@ void wal_records_seal(uint8_t *records, size_t bytes, uint64_t salt,
 
 struct wal_reader {
     size_t damaged_bytes; /* skipped so far */
+    size_t record_at;     /* of the last record that was read */
+    size_t records_end;   /* of the last good record */
     struct str file;      /* private from here on */
     uint8_t salt[8];
     size_t position;
-    size_t synced_end;  /* everything below it was on disk once */
-    size_t records_end; /* of the last good record */
+    size_t synced_end; /* everything below it was on disk once */
     bool is_torn;
 };
 

@@ -445,6 +445,72 @@ static void a_removed_file_does_not_undo_a_later_truncation(void **state)
     expect_log(0, 3, -1);
 }
 
+static struct {
+    struct disk_ops ops;
+    const struct disk_ops *inner;
+    int writes;
+} full;
+
+/* Every second write to a segment finds no space. */
+static enum err write_or_refuse(struct file *file, uint64_t position,
+                                const struct iovec *parts, int count,
+                                struct why *why)
+{
+    return names_ends_with(file->path, ".log") && ++full.writes % 2 == 0
+               ? why_set(why, ERR_FULL, "full")
+               : full.inner->write(file, position, parts, count, why);
+}
+
+static void replay_on_a_full_volume(struct fault *fault, void *seed)
+{
+    enum err err;
+
+    set_up(NULL);
+    for (int i = 0; i < 3; i++) {
+        append(0);
+        append(1);
+    }
+    simenv_run(w.simenv, do_truncate, &w.partitions[0]);
+    for (int i = 0; i < 3; i++) {
+        log_set_visible_end(w.partitions[2].log, i + 1);
+        append(2);
+        append(1);
+    }
+    lose_power();
+    fault->inner = w.disk;
+    full.inner = fault->disk.ops;
+    full.ops = *full.inner;
+    full.ops.write = write_or_refuse;
+    full.writes = 0;
+    fault->disk.ops = &full.ops;
+    err = replay_all(&fault->disk, "/log", NULL);
+    fault->disk.ops = full.inner;
+    assert_true(err ? fault->failed > 0 : full.writes > 10);
+    if (*(uint64_t *)seed == 0) {
+        simdisk_crash_losing_all(w.sim);
+    } else {
+        simdisk_crash(w.sim, *(uint64_t *)seed + fault->at);
+    }
+    start();
+    expect_log(0, 3, -1);
+    expect_log(1, 7, -1);
+    expect_log(2, 4, -1);
+    assert_int_equal(w.partitions[2].report.visible_end, 3);
+    /* Half a write within a sector causes a false warning, but no loss. */
+    assert_true(fault->tears || !find_file(".wal.cut"));
+    tear_down(NULL);
+}
+
+static void no_crash_of_a_replay_that_makes_room_loses_a_record(void **state)
+{
+    for (uint64_t seed = 0; seed < 3; seed++) {
+        struct fault fault;
+
+        fault_init(&fault, NULL);
+        fault_each(&fault, replay_on_a_full_volume, &seed);
+    }
+}
+
 /* The kill may have come between a truncation and its sync. */
 static void the_first_sync_after_a_crash_is_direct(void **state)
 {
@@ -490,6 +556,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_failing_call_of_a_replay_loses_a_record),
+        cmocka_unit_test(no_crash_of_a_replay_that_makes_room_loses_a_record),
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
         TEST(a_segment_that_retention_deleted_is_not_a_gap),
