@@ -18,6 +18,9 @@
 #include "storage/files/names.h"
 #include "storage/log/log_change.h"
 
+#include <errno.h>
+#include <string.h>
+
 enum {
     /* Opening a partition creates a folder and files, a millisecond of work.
      * Other requests are served in between. */
@@ -222,6 +225,22 @@ static void load_retry(struct env_timer *timer)
     }
 }
 
+/* A start cannot tell whether unreadable bytes were acknowledged, and the error
+ * may pass. So the operator decides to give that file up. */
+static void load_add_remedy(struct opening *part)
+{
+    struct why cause = part->why;
+
+    if (part->has_copies && strstr(cause.text, "could not read \"") != NULL &&
+        strstr(cause.text, strerror(EIO)) != NULL) {
+        (void)why_set(&part->why, part->err,
+                      "%s. If the error stays and another replica is in sync, "
+                      "move that file out of the data folder and start again: "
+                      "the broker fetches its records",
+                      cause.text);
+    }
+}
+
 static void load_failed(struct opening *part)
 {
     struct replica_manager *manager = part->local->manager;
@@ -230,9 +249,12 @@ static void load_failed(struct opening *part)
     bool is_first = *state == LOCAL_PARTITION_ABSENT;
 
     *state = LOCAL_PARTITION_FAILED;
-    why_wrap(&part->why, part->err, "could not open partition \"%s-%d\"",
-             part->topic->name.ptr, part->partition);
+    if (strstr(part->why.text, "could not open partition") == NULL) {
+        why_wrap(&part->why, part->err, "could not open partition \"%s-%d\"",
+                 part->topic->name.ptr, part->partition);
+    }
     if (!file_err_passes(part->err)) {
+        load_add_remedy(part);
         options->failed(options->arg, &part->why);
         return;
     }

@@ -1,6 +1,8 @@
 """Copies of data folders, and the remedies that brokers print."""
 import json
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 
@@ -55,6 +57,13 @@ def follow_remedy(node):
     commands = remedy(node)
     assert commands, node.told()
     subprocess.run(["sh", "-ec", "\n".join(commands)], check=True, cwd="/")
+
+
+def unreadable_file(node):
+    """The file that a broker that has ended tells the operator to move away."""
+    found = re.search(r'could not read "(.*?)".* move that file out of',
+                      said(node).rstrip().rpartition("\n")[2])
+    return found and pathlib.Path(found[1])
 
 
 def follow_status_remedy(node):
