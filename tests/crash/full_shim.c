@@ -5,10 +5,12 @@
  *   FULL_PROGRAM  the process that it is for, by its name (tidemark)
  *   FULL_FOLDER   the folder that is the volume
  *   FULL_BYTES    how many bytes it has; 0: it never gets full, and tells
- * zeros, as file systems do that know no sizes FULL_TAKEN    a file with an
- * int64_t that may change at any time: the bytes that other programs have
- * taken. While it is 0, all writes fit, which saves a busy broker the look at
- * all its files
+ *                 zeros, as file systems do that know no sizes
+ *   FULL_TAKEN    a file with an int64_t that may change at any time: the bytes
+ *                 that other programs have taken. It is for brokers with too
+ *                 many files for a look at each call. While it is 0, the volume
+ *                 seems empty. Otherwise the shim counts the writes, and looks
+ *                 once a second and after each unlink() and ftruncate()
  *
  * What is used is what the files of the folder take on the disk: looked up at
  * each call, so that whoever removes a file, or puts one there, from outside
@@ -35,10 +37,19 @@
 #include <sys/syscall.h>
 #include <sys/types.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
-/* The function of that name in the next library. */
-#define NEXT(name) (__extension__(__typeof__(&name)) dlsym(RTLD_NEXT, #name))
+/* The function of that name in the next library. It is looked up only once,
+ * because signal handlers write too. */
+#define NEXT(name)                                                             \
+    (__extension__({                                                           \
+        static void *_Atomic found;                                            \
+        if (found == NULL) {                                                   \
+            found = dlsym(RTLD_NEXT, #name);                                   \
+        }                                                                      \
+        (__typeof__(&name))found;                                              \
+    }))
 
 enum { BLOCK = 4096, STAT_BLOCK = 512 };
 
@@ -48,6 +59,13 @@ static struct {
     uint64_t bytes;
     _Atomic uint64_t *taken; /* NULL without FULL_TAKEN */
 } volume;
+
+/* The last look at the files, with FULL_TAKEN. */
+static struct {
+    _Atomic time_t second; /* 0: it is out of date */
+    _Atomic uint64_t taken;
+    _Atomic uint64_t used;
+} look;
 
 /* What is used changes within calls of one thread at a time. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -117,10 +135,26 @@ static uint64_t used_below(const char *folder)
     return used;
 }
 
+static uint64_t used_with_taken(void)
+{
+    uint64_t taken = *volume.taken;
+    time_t second = time(NULL);
+
+    if (taken == 0) {
+        return 0;
+    }
+    if (look.second != second || look.taken != taken) {
+        look.used = used_below(volume.folder);
+        look.taken = taken;
+        look.second = second;
+    }
+    return look.used + taken;
+}
+
 static uint64_t left(void)
 {
     uint64_t used =
-        used_below(volume.folder) + (volume.taken == NULL ? 0 : *volume.taken);
+        volume.taken == NULL ? used_below(volume.folder) : used_with_taken();
 
     return used < volume.bytes ? volume.bytes - used : 0;
 }
@@ -162,7 +196,11 @@ static bool fits(int fd, uint64_t end)
         return true;
     }
     has = (uint64_t)info.st_blocks * STAT_BLOCK;
-    return wants <= has || wants - has <= left();
+    if (wants > has && wants - has > left()) {
+        return false;
+    }
+    look.used += wants > has ? wants - has : 0;
+    return true;
 }
 
 #define GUARDED(fd, end, call)                                                 \
@@ -241,6 +279,22 @@ int fallocate64(int fd, int mode, off64_t at, off64_t bytes)
 int fallocate(int fd, int mode, off_t at, off_t bytes)
 {
     return (int)allocate(fd, mode, at, bytes);
+}
+
+int unlink(const char *path)
+{
+    int result = NEXT(unlink)(path);
+
+    look.second = 0;
+    return result;
+}
+
+int ftruncate(int fd, off_t bytes)
+{
+    int result = NEXT(ftruncate)(fd, bytes);
+
+    look.second = 0;
+    return result;
 }
 
 int statvfs(const char *path, struct statvfs *out)

@@ -133,3 +133,11 @@ def test_a_volume_fills_and_is_freed_while_the_other_shims_work(machine):
     assert machine.disk.sync_count() == 1
     assert machine.journal.read_bytes().count(b"write\t") == 3
     assert machine.calls.read_text().count(f" {machine.path}\n") == 4
+
+
+def test_a_deletion_makes_room_at_once(machine):
+    other = machine.root / "other"
+    other.write_bytes(bytes(PAGE))
+    machine.volume.fill()
+    line = f"append(1), os.unlink('{other}'), append(4096), append(1)"
+    assert machine(line) == "('ENOSPC', None, 4096, 'ENOSPC')"
