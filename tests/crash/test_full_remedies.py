@@ -96,6 +96,20 @@ def test_a_remedy_frees_what_it_says(node, volume, words, but):
     wait_writable(node)
 
 
+@pytest.mark.parametrize("volume", ["mounted"], indirect=True)
+def test_a_larger_volume_takes_records_again(node, volume):
+    start(node, volume)
+    write_six_days(node)
+    fill_up(node, volume, 0)
+    if node.enter:
+        subprocess.run([*node.enter, "mount", "-o", f"remount,size={2 * BYTES}",
+                        node.data.parent], check=True)
+    else:
+        (volume.seen / "filler").unlink()
+    wait_writable(node)
+    until(lambda: run(node, "doctor", status=None).returncode == 0, pause=0.1)
+
+
 @pytest.mark.parametrize("volume", ["made up"], indirect=True)
 def test_later_records_do_not_keep_trimmed_ones_on_the_disk(node, volume):
     start(node, volume)

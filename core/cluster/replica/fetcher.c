@@ -274,6 +274,17 @@ static void fetcher_call(struct fetcher *fetcher, uint8_t kind,
     mesh_call(fetcher->copies->mesh, &fetcher->call);
 }
 
+/* Only a session lets it delete the records below a higher agreed start. */
+static bool fetcher_awaits_room(const struct replica *replica,
+                                const struct replica_ends *ends)
+{
+    const struct replica_core *core = &replica->core;
+
+    return core->session.number == 0 && replica->is_arriving &&
+           core->start.offset <= ends->start &&
+           replica_room_is_awaited(replica);
+}
+
 /* False: the leader has been told all. */
 static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
 {
@@ -282,8 +293,7 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
     int64_t epoch = controller_broker_epoch(copy->copies->controller);
     int level = controller_image(copy->copies->controller)->feature_level;
 
-    if (replica->core.session.number == 0 && replica->is_arriving &&
-        replica_room_is_awaited(replica)) {
+    if (fetcher_awaits_room(replica, &ends)) {
         fetcher_retry(copy); /* the leader would send its records in vain */
         return false;
     }

@@ -312,6 +312,7 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         enum err err;
 
         if (!replica_room_admits(replica, update->records.bytes)) {
+            replica_advance(replica); /* a higher start may free space */
             follower_wait_for_room(copy);
             return false;
         }
@@ -319,6 +320,9 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         err = follower_append(replica, update);
         if (err) {
             copy->got_damage = err == ERR_CORRUPT;
+            if (err == ERR_FULL) {
+                replica_advance(replica); /* the same */
+            }
             follower_fail(copy, err);
             return false;
         }

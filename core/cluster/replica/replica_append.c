@@ -301,8 +301,9 @@ static void replica_append_mirrored(struct env_task *task)
     struct log_slice slice = {0};
 
     /* This is not an error of the disk, so the leader does not resign. */
-    if (!err && !replica_room_admits(replica,
-                                     MIN(append->bytes, MIRRORED_STEP_BYTES))) {
+    if (!err && append->bytes > 0 &&
+        !replica_room_admits(replica,
+                             MIN(append->bytes, MIRRORED_STEP_BYTES))) {
         replica_append_finish(append, ERR_FULL);
         log_unpin(replica->log);
         return;

@@ -7,6 +7,9 @@
 /* A deletion takes several turns, and may wait for other replicas. */
 enum { LOG_SPACE_HURRY_MS = 60000 };
 
+/* With less room for copies, the largest batch may have to wait. */
+enum { LOG_SPACE_SHORT_BYTES = 128 << 20 };
+
 struct log_space log_space_after(struct log *log, int64_t offset)
 {
     const struct view_list *list = view_list(&log->view);
@@ -82,7 +85,8 @@ bool log_space_is_wanted(const struct log *log)
 
 int64_t log_space_delay_ms(const struct log *log)
 {
-    return log_space_is_wanted(log) || log_space_for_copies(log) == 0
+    return log_space_is_wanted(log) ||
+                   log_space_for_copies(log) < LOG_SPACE_SHORT_BYTES
                ? 0
                : log->config.file_delete_delay_ms;
 }

@@ -10,7 +10,8 @@ from mirrors import setting
 from placing import create_on, moves, place, reassign
 from records import batch
 from reports import rows, status
-from volumes import BYTES, MadeUp, fill
+from volumes import BYTES, RESERVE, MadeUp, fill
+from waiting import BEFORE_TIMERS
 
 MIB = 1 << 20
 HEADROOM = BYTES * 15 // 100
@@ -26,6 +27,10 @@ def start(cluster, *nodes):
         assert node.serves(), node.told()
     cluster.wait_brokers()
     return volumes
+
+
+def run(node, *args, **more):
+    return node.cli(*args, "--server", node.bootstrap, **more)
 
 
 def write(cluster, topic, pieces, index=0):
@@ -62,17 +67,17 @@ def test_a_leave_that_does_not_fit_is_refused_waits_and_is_taken_back(
             for row in plan["disks"]} == {
                 1: (24, 0, True), 2: (24, 0, True), 3: (24, 0, True),
                 4: (0, 72, False)}
-    refused = one.cli(*leave, "--yes", status=1)
+    refused = run(one, *leave, "--yes", status=1)
     assert "Broker 2 copies 11.4 MiB, and has room for" in refused.stdout
     assert "do not fit on brokers 1,2,3" in refused.stderr
     assert not moves(one)
 
-    one.cli(*leave, "--yes", "--force", "--timeout", "1s", status=1)
+    run(one, *leave, "--yes", "--force", "--timeout", "1s", status=1)
     until("all moves wait", lambda: sum(
         p.get("cause") == "no_room" for p in status(one, 0)["problem"]) == 3)
     assert all(volumes[n].left() > HEADROOM - MIB for n in (1, 2, 3))
-    assert "a disk lacks room" in one.cli(
-        *leave, "--yes", "--force", "--timeout", "1s", status=1).stderr
+    assert "a disk lacks room" in run(
+        one, *leave, "--yes", "--force", "--timeout", "1s", status=1).stderr
     write(cluster, "other", 6)  # into the space that the moves have left
     cluster.wait_in_sync("other")
     remedy = "`tidemark cluster join 4`"
@@ -81,7 +86,7 @@ def test_a_leave_that_does_not_fit_is_refused_waits_and_is_taken_back(
     fill(volumes[2], but=2 * MIB)
     full = wait_problem(one, "full")
     assert "unfinished moves take" in full["text"] and remedy in full["remedy"]
-    assert "Took back 3 moves" in one.cli("cluster", "join", 4).stdout
+    assert "Took back 3 moves" in run(one, "cluster", "join", 4).stdout
     wait_clean(one)
     write(cluster, "other", 1)
     assert not moves(one)
@@ -105,7 +110,7 @@ def test_a_move_continues_when_there_is_room_and_members_never_wait(
     problem = wait_problem(one, "no_room")
     assert "1 moving partition waits" in problem["text"]
     assert "`tidemark cluster balance --cancel`" in problem["remedy"]
-    one.cli("cluster", "balance", "--cancel", "--yes")
+    run(one, "cluster", "balance", "--cancel", "--yes")
     wait_clean(one)
 
     assert reassign(one, "t", [2]) == 0
@@ -116,6 +121,29 @@ def test_a_move_continues_when_there_is_room_and_members_never_wait(
     assert len(cluster.read("t")) == 8
 
 
+@pytest.mark.parametrize("cause,before", [
+    ("no_room", 6), ("no_room", 15), ("full", 6)])
+def test_a_trim_reaches_a_replica_that_waits_for_space(new_cluster, cause,
+                                                       before):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    create_on(one, "t", [1] if cause == "no_room" else [1, 2, 3],
+              **{"segment.bytes": MIB})
+    floor = HEADROOM if cause == "no_room" else RESERVE
+    fill(volumes[2], but=floor + 13 * PIECE)
+    if cause == "no_room":
+        write(cluster, "t", 16)
+        assert reassign(one, "t", [1, 2]) == 0
+    else:
+        write(cluster, "t", 14)
+        until("it has left the ISR",
+              lambda: 2 not in cluster.partition("t")["IsrNodes"])
+    wait_problem(one, cause)
+    run(one, "topic", "trim", "t", "--before", before, "--yes")
+    until("it catches up", lambda: 2 in cluster.partition("t")["IsrNodes"],
+          BEFORE_TIMERS)
+
+
 def test_balance_and_plan_count_their_bytes(new_cluster):
     cluster = new_cluster()
     volumes, one = start(cluster), cluster[1]
@@ -123,7 +151,7 @@ def test_balance_and_plan_count_their_bytes(new_cluster):
     for index in range(3):
         write(cluster, "t", 4, index)
     fill(volumes[3], but=HEADROOM + 3 * MIB // 2)
-    refused = one.cli("cluster", "balance", "--yes", status=1)
+    refused = run(one, "cluster", "balance", "--yes", status=1)
     assert "Broker 1 frees 3.8 MiB." in refused.stdout
     assert "do not fit on broker 3:" in refused.stderr and not moves(one)
 
@@ -136,7 +164,7 @@ def test_balance_and_plan_count_their_bytes(new_cluster):
 
     cluster.configure(
         "topics = { t = { partitions = 3, replication_factor = 3 } }")
-    assert "this copies 11.4 MiB" in one.cli("plan", status=None).stdout
+    assert "this copies 11.4 MiB" in run(one, "plan", status=None).stdout
 
 
 def test_a_new_broker_without_room_can_be_removed(new_cluster):
@@ -153,23 +181,27 @@ def test_a_new_broker_without_room_can_be_removed(new_cluster):
     start(cluster, three)
     assert "`tidemark cluster leave 3`" in wait_problem(one,
                                                         "no_room")["remedy"]
-    one.cli("cluster", "leave", 3, "--yes")
+    run(one, "cluster", "leave", 3, "--yes")
     assert not moves(one)
     write(cluster, "t", 1)
 
 
-def test_a_mirror_leaves_room_for_local_producers(new_cluster):
+@pytest.mark.parametrize("remedy", ["space", "trim"])
+def test_a_mirror_leaves_room_for_local_producers(new_cluster, remedy):
     source, copy = new_cluster(1).start(), new_cluster(1)
-    source.create("t")
-    write(source, "t", 24)
+    source.create("t", **{"segment.bytes": MIB})
+    write(source, "t", 28)
     copy.configure(setting(source.bootstrap))
-    fill(MadeUp(copy[1].disk), but=HEADROOM + 8 * MIB)
+    fill(MadeUp(copy[1].disk), but=HEADROOM + 14 * MIB)
     volume = start(copy)[1]
     problem = wait_problem(copy[1], "no_room")
     assert "1 mirrored partition waits" in problem["text"]
-    write(copy, copy.create("local"), 6)
-    (volume.seen / "filler").unlink()
-    until("all is copied", lambda: len(copy.read("t")) == 24)
+    write(copy, copy.create("local"), 2)
+    if remedy == "space":
+        (volume.seen / "filler").unlink()
+    else:
+        run(source[1], "topic", "trim", "t", "--before", 14, "--yes")
+    until("all is copied", lambda: copy[1].on_disk("t")[-1][0] == 27)
 
 
 @pytest.mark.parametrize("remedy", ["trim", "retention"])
@@ -187,7 +219,7 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy):
     (told,) = rows(one, "topic", *words[remedy])
     assert told["freed_bytes"] // PIECE == 36
     until("the space is free", lambda: all(
-        volume.left() > 7 * MIB for volume in volumes.values()), seconds=40)
+        volume.left() > 7 * MIB for volume in volumes.values()), BEFORE_TIMERS)
     with cluster.leader("t").connect() as connection:
         until("it takes records", lambda: calls.produce(
             connection, "t", batch([b"x"]))["ErrorCode"] == 0)
