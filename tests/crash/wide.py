@@ -28,16 +28,18 @@ def serve_metrics(node):
     return node
 
 
-def wal_count(node, what="batches"):
-    """The metric tidemark_log_wal_WHAT_total."""
+def metric(node, name):
     address = re.findall(r"HTTP at (\S+),",
                          node.log.read_text(errors="replace"))[-1]
     with contextlib.closing(http.client.HTTPConnection(
             address, timeout=60)) as connection:
         connection.request("GET", "/metrics")
         page = connection.getresponse().read().decode()
-    return float(re.search(rf"^tidemark_log_wal_{what}_total (\S+)", page,
-                           re.MULTILINE)[1])
+    return float(re.search(rf"^{name} (\S+)", page, re.MULTILINE)[1])
+
+
+def wal_count(node, what="batches"):
+    return metric(node, f"tidemark_log_wal_{what}_total")
 
 
 def wal_files(node):

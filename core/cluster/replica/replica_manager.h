@@ -22,6 +22,7 @@ struct replica_manager_options {
     int64_t retention_check_ms;
     int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
     uint32_t disk_threads;  /* 0: unknown */
+    uint64_t memory_bytes;  /* limits.memory; it sizes the map of compaction */
     uint32_t producers_max; /* that a partition remembers; 0: any number */
     struct producer_memory *producer_memory; /* borrowed; NULL: no limit */
     uint64_t reserve_bytes; /* appends are refused when less disk is free */

@@ -6,6 +6,7 @@
 #include "cluster/replica/replica_manager_private.h"
 
 #include "base/mem.h"
+#include "storage/log/compact_map_core.h"
 #include "metadata/model/mirror_core.h"
 
 struct role_update_item {
@@ -51,6 +52,8 @@ replica_manager_log_config(const struct replica_manager *manager,
         .retain = (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
                   !mirror_is_read_only(settings->mirror),
         .compact = compact,
+        .compact_keys_max =
+            (int64_t)compact_map_keys_for(manager->options.memory_bytes),
         .delete_retention_ms = settings->delete_retention_ms,
         .compaction_lag_ms_min = settings->compaction_lag_ms_min,
         .compaction_lag_ms_max = settings->compaction_lag_ms_max,

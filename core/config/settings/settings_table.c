@@ -197,7 +197,8 @@ const struct setting settings_scalars[] = {
             INT64_MAX, NULL, "1GiB",
             "Memory for requests and responses in progress. A part such as "
             "\"25%\" is of the memory that the machine, the container or the "
-            "service allows."),
+            "service allows. Compaction may take a quarter as much besides, "
+            "from 48 MiB to 1.5 GiB."),
     SETTING("limits.connections", INT, limits.connections, "10000", 1, MILLION,
             "max.connections", "500",
             "Largest number of connections at a time."),

@@ -628,6 +628,7 @@ static void broker_open_replicas(struct server *server)
         .retention_check_ms = settings->storage.retention_check_ms,
         .replica_lag_ms = settings->cluster.replica_lag_ms,
         .disk_threads = settings->limits.disk_threads,
+        .memory_bytes = settings->limits.memory_bytes,
         .producers_max = settings->limits.producers,
         .producer_memory = &server->producer_memory,
         .reserve_bytes = folder_reserve_bytes(server->folder),

@@ -7,6 +7,7 @@
 #include "cluster/replica/replica_manager.h"
 #include "cluster/repair/scrub.h"
 #include "coordinator/txn/txn.h"
+#include "storage/log/compact_turn.h"
 #include "storage/producer/producer_memory.h"
 #include "storage/wal/wal.h"
 #include "io/loop/stall.h"
@@ -107,7 +108,7 @@ void metrics_gather_process(struct metrics *m)
         size_bytes == UINT64_MAX ? NAN : (double)size_bytes;
 }
 
-static void metrics_gather_wal(struct metrics *m)
+static void metrics_gather_logs(struct metrics *m)
 {
     struct wal_counts counts = {0};
 
@@ -119,6 +120,7 @@ static void metrics_gather_wal(struct metrics *m)
     m->broker[BROKER_LOG_WAL_BYTES] = (double)counter_get(&counts.bytes);
     m->broker[BROKER_LOG_WAL_CHECKPOINTS] =
         (double)counter_get(&counts.checkpoints);
+    m->broker[BROKER_COMPACTIONS_WAITING] = (double)compact_turn_waiting();
 }
 
 static void metrics_gather_producers(struct metrics *m)
@@ -185,7 +187,7 @@ bool metrics_gather_broker(struct metrics *m)
     m->broker[BROKER_SCAN_BYTES] = (double)scan.scanned_bytes;
     m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
     m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;
-    metrics_gather_wal(m);
+    metrics_gather_logs(m);
     metrics_gather_producers(m);
     metrics_gather_transactions(m);
     m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;

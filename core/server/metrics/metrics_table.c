@@ -91,6 +91,11 @@ static const struct metric broker[BROKER_VALUES] = {
                            "When the background scan last ended a whole round; "
                            "0: never, or not known yet.",
                            NULL},
+    [BROKER_COMPACTIONS_WAITING] = {"tidemark_compaction_waiting_partitions",
+                                    "gauge",
+                                    "Partitions that are due for compaction, "
+                                    "and wait for another one to finish.",
+                                    NULL},
     [BROKER_LOG_WAL_SYNCS] = {"tidemark_log_wal_syncs_total", "counter",
                               "Syncs of the write-ahead log that partitions "
                               "share.",

@@ -6,12 +6,28 @@
 #include "base/mem.h"
 #include "base/must.h"
 
-enum { COMPACT_SLOTS_MIN = 1024 };
+enum {
+    COMPACT_SLOTS_MIN = 1024,
+    COMPACT_LIMIT_SLOTS_MIN = 2 << 20,
+    /* Doubling a larger map would hold a disk thread for seconds. */
+    COMPACT_LIMIT_SLOTS_MAX = 64 << 20,
+};
 
 struct compact_slot {
     uint64_t hashes[2];
     int64_t above; /* the offset + 1; 0: the slot is free */
 };
+
+size_t compact_map_keys_for(uint64_t memory_bytes)
+{
+    size_t slots = COMPACT_LIMIT_SLOTS_MIN;
+
+    while (slots < COMPACT_LIMIT_SLOTS_MAX &&
+           2 * slots * sizeof(struct compact_slot) <= memory_bytes / 4) {
+        slots *= 2;
+    }
+    return slots / 4 * 3;
+}
 
 void compact_map_init(struct compact_map *map, size_t keys_max)
 {
@@ -64,7 +80,7 @@ bool compact_map_put(struct compact_map *map, struct str key, int64_t offset)
     struct compact_slot *slot;
     uint64_t hashes[2];
 
-    if (map->count >= map->capacity / 4 * 3) {
+    if (map->count >= map->capacity / 4 * 3 && map->count < map->keys_max) {
         compact_map_grow(map);
     }
     compact_map_hash(key, hashes);

@@ -17,6 +17,10 @@ struct compact_map {
     size_t keys_max;
 };
 
+/* The keys that a map may have on a broker with this limits.memory: those that
+ * fit into a quarter of it, but into 48 MiB at least and 1.5 GiB at most. While
+ * a map doubles, it needs half as much again. */
+size_t compact_map_keys_for(uint64_t memory_bytes);
 /* Empty. keys_max: at least 1. */
 void compact_map_init(struct compact_map *map, size_t keys_max);
 void compact_map_fini(struct compact_map *map);

@@ -9,7 +9,6 @@
 #include "storage/producer/producer_files_core.h"
 
 enum {
-    COMPACT_KEYS_MAX = 1536 << 10,     /* in 48 MiB */
     COMPACT_SLICE_BYTES = 1 << 20,     /* some milliseconds */
     COMPACT_ABORTED_OFFSETS = 1 << 16, /* whose aborts are in memory at once */
 };
@@ -81,7 +80,7 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
         .delete_retention_ms = config->delete_retention_ms};
     compact_map_init(&run->rules.map, config->compact_keys_max > 0
                                           ? (size_t)config->compact_keys_max
-                                          : COMPACT_KEYS_MAX);
+                                          : compact_map_keys_for(0));
     run->segment_bytes = config->segment_bytes;
     run->segment_index_bytes = config->segment_index_bytes;
     run->writer.index_interval_bytes = config->index_interval_bytes;

@@ -1,8 +1,8 @@
 /* log_compact.c - starts compactions, and lets readers see their results.
  *
  * Happy path:
- * 1. log_compact() starts a run if the log is due (compact_core.h) and no other
- *    log of the process has a run: each needs memory for its map.
+ * 1. log_compact() starts a run if the log is due (compact_core.h). While
+ *    another log has a run, it waits for its turn (compact_turn.h).
  * 2. Jobs on disk threads do the work (compact_run.h), a slice each.
  * 3. When a new segment has replaced old ones on the disk, the owner loop
  *    publishes it. Readers of the old segments are not disturbed: the old files
@@ -24,11 +24,12 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "storage/log/compact_turn.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/names.h"
 
 enum {
-    COMPACT_TURN_MS = 1000,   /* until a log asks again whether it may */
+    COMPACT_LOOK_MS = 1000,   /* at least, until a log looks again */
     COMPACT_AGAIN_MS = 60000, /* after a run that did not succeed */
     COMPACT_RETRY_MS = 200,   /* of a swap */
     COMPACT_PAUSE_MS = 5,     /* after each slice, which takes about as long */
@@ -40,6 +41,7 @@ enum compact_phase {
     COMPACT_COPIES,
     COMPACT_SWAPS,
     COMPACT_ENDS,
+    COMPACT_DECLINES, /* the log closes, but the mail of its turn is due */
 };
 
 /* Made at the first look, since most logs are never compacted. */
@@ -47,6 +49,7 @@ struct log_compaction {
     struct log *log;
     enum compact_phase phase;
     struct compact_run *run; /* NULL: idle */
+    struct compact_turn turn;
     struct work work;
     struct env_fence fence;
     struct env_timer timer; /* idle: to look again; else to go on */
@@ -69,10 +72,7 @@ struct log_compaction {
  */
 static const char compact_key;
 
-/* Which log has a run. */
-static _Atomic(const struct log *) compact_turn;
-
-static void log_compact_look(struct log_compaction *c);
+static void log_compact_look(struct log_compaction *c, bool has_turn);
 
 static void log_compact_lock(struct log_compaction *c)
 {
@@ -145,6 +145,7 @@ static void log_compact_run(struct work *work)
         log_compact_end(c);
         break;
     case COMPACT_IDLE:
+    case COMPACT_DECLINES:
     default:
         unreachable();
     }
@@ -255,7 +256,7 @@ static void log_compact_ended(struct log_compaction *c)
     struct log *log = c->log;
 
     c->phase = COMPACT_IDLE;
-    atomic_store(&compact_turn, NULL);
+    compact_turn_pass(&c->turn);
     log->listed.clean_end = c->clean_end;
     log->listed.is_stale = true;
     if (c->err) {
@@ -269,7 +270,8 @@ static void log_compact_ended(struct log_compaction *c)
     log_drop_unreachable(log);
     log_segments_update(log);
     if (c->succeeded) {
-        log_compact_look(c); /* there may have been too many keys for one run */
+        /* There may have been too many keys for one run. */
+        log_compact_look(c, false);
     } else {
         log_rebuild_aborts(log); /* the run may have found a damaged index */
         env_timer_set(log->env, &c->timer, COMPACT_AGAIN_MS);
@@ -308,7 +310,7 @@ static void log_compact_fire(struct env_timer *timer)
         container_of(timer, struct log_compaction, timer);
 
     if (c->phase == COMPACT_IDLE) {
-        log_compact_look(c);
+        log_compact_look(c, false);
     } else {
         c->waits = false;
         log_compact_enter(c, c->phase);
@@ -348,7 +350,7 @@ static uint32_t log_compact_sizes(struct log *log, int64_t wall_ms,
 }
 
 /* Begins a run if it is due, or looks again when it may be. */
-static void log_compact_look(struct log_compaction *c)
+static void log_compact_look(struct log_compaction *c, bool has_turn)
 {
     struct log *log = c->log;
     const struct log_config *config = &log->config;
@@ -363,14 +365,14 @@ static void log_compact_look(struct log_compaction *c)
         .lag_ms_min = config->compaction_lag_ms_min,
         .lag_ms_max = config->compaction_lag_ms_max,
         .dirty_millionths_min = config->dirty_millionths_min};
-    const struct log *none = NULL;
     struct compact_segment *sizes;
     struct compact_choice choice;
     uint32_t count;
 
     env_timer_stop(log->env, &c->timer);
-    if (!config->compact || c->is_blocked || log->repair != NULL ||
-        log_is_damaged(log)) {
+    if (!config->compact || log->state != LOG_OPEN || c->is_blocked ||
+        log->repair != NULL || log_is_damaged(log)) {
+        (void)compact_turn_leave(&c->turn);
         return;
     }
     if (log->compact_limit != NULL) {
@@ -381,13 +383,12 @@ static void log_compact_look(struct log_compaction *c)
     sizes = mem_alloc(log->segment_count * sizeof(sizes[0]));
     count = log_compact_sizes(log, wall_ms, sizes);
     if (!compact_is_due(sizes, count, &limits, wall_ms, &choice)) {
+        (void)compact_turn_leave(&c->turn);
         if (choice.due_ms < INT64_MAX) {
             env_timer_set(log->env, &c->timer,
-                          MAX(choice.due_ms, COMPACT_TURN_MS));
+                          MAX(choice.due_ms, COMPACT_LOOK_MS));
         }
-    } else if (!atomic_compare_exchange_strong(&compact_turn, &none, log)) {
-        env_timer_set(log->env, &c->timer, COMPACT_TURN_MS);
-    } else {
+    } else if (has_turn || compact_turn_take(&c->turn)) {
         while (sizes[count - 1].end_offset > choice.end) {
             count--;
         }
@@ -397,6 +398,24 @@ static void log_compact_look(struct log_compaction *c)
         log_compact_enter(c, COMPACT_MAPS);
     }
     mem_free(sizes);
+}
+
+/* The log has waited, and may not be due any more. */
+static void log_compact_called(struct mail *mail)
+{
+    struct log_compaction *c =
+        container_of(mail, struct log_compaction, turn.mail);
+
+    if (c->phase == COMPACT_DECLINES) {
+        c->phase = COMPACT_IDLE;
+        compact_turn_pass(&c->turn);
+        log_close_step(c->log);
+        return;
+    }
+    log_compact_look(c, true);
+    if (c->phase == COMPACT_IDLE) {
+        compact_turn_pass(&c->turn);
+    }
 }
 
 static struct log_compaction *log_compaction_open(struct log *log)
@@ -411,6 +430,8 @@ static struct log_compaction *log_compaction_open(struct log *log)
     if (log->listed.clean_end >= 0) { /* the file has no checksum */
         c->clean_end = MIN(c->clean_end, log->listed.clean_end);
     }
+    c->turn.env = log->env;
+    c->turn.mail.deliver = log_compact_called;
     c->work.run = log_compact_run;
     c->work.done = log_compact_done;
     c->work.key = (uint64_t)(uintptr_t)&compact_key;
@@ -433,7 +454,7 @@ void log_compact(struct log *log, int64_t retention_wall_ms)
     c->look_wall_ms = retention_wall_ms;
     c->look_now_ms = env_now_ms(log->env);
     if (c->phase == COMPACT_IDLE) {
-        log_compact_look(c);
+        log_compact_look(c, false);
     }
 }
 
@@ -466,7 +487,7 @@ void log_compact_resume(struct log *log, bool is_changed)
         c->clean_end = MIN(c->clean_end,
                            small_files_load_clean(log->env->disk, log->folder));
     }
-    env_timer_set(log->env, &c->timer, COMPACT_TURN_MS);
+    env_timer_set(log->env, &c->timer, COMPACT_LOOK_MS);
 }
 
 /* ---- truncation and closing ---- */
@@ -514,6 +535,8 @@ void log_compact_stop(struct log *log)
         if (c->waits) {
             c->waits = false;
             log_compact_enter(c, COMPACT_ENDS);
+        } else if (c->phase == COMPACT_IDLE && !compact_turn_leave(&c->turn)) {
+            c->phase = COMPACT_DECLINES;
         }
     }
 }
@@ -521,15 +544,14 @@ void log_compact_stop(struct log *log)
 void log_compact_free(struct log *log)
 {
     struct log_compaction *c = log->compaction;
-    const struct log *self = log;
 
     if (c == NULL) {
         return;
     }
     if (c->run != NULL) { /* after a simulated crash */
         compact_run_close(c->run, false);
-        (void)atomic_compare_exchange_strong(&compact_turn, &self, NULL);
     }
+    compact_turn_abandon(&c->turn);
     (void)pthread_mutex_destroy(&c->lock);
     mem_free(c);
     log->compaction = NULL;

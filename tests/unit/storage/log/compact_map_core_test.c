@@ -47,11 +47,34 @@ static void compact_map_refuses_new_keys_only_when_it_is_full(void **state)
     compact_map_fini(&map);
 }
 
+static void compact_map_follows_the_memory_limit(void **state)
+{
+    assert_int_equal(compact_map_keys_for(16 << 20), 1536 << 10);
+    assert_int_equal(compact_map_keys_for(1 << 30), 6 << 20);
+    assert_int_equal(compact_map_keys_for(UINT64_MAX), 48 << 20);
+}
+
+static void compact_map_does_not_double_when_it_is_full(void **state)
+{
+    struct compact_map map;
+    char text[16];
+
+    compact_map_init(&map, 768);
+    for (int key = 0; key < 800; key++) {
+        assert_int_equal(compact_map_put(&map, key_of(text, key), key),
+                         key < 768);
+    }
+    assert_int_equal(map.capacity, 1024);
+    compact_map_fini(&map);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(compact_map_knows_the_latest_offset_of_each_key),
         cmocka_unit_test(compact_map_refuses_new_keys_only_when_it_is_full),
+        cmocka_unit_test(compact_map_follows_the_memory_limit),
+        cmocka_unit_test(compact_map_does_not_double_when_it_is_full),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,7 @@
 #include "storage/offline/dump.h"
 #include "storage/log/log_private.h"
 #include "storage/files/names.h"
+#include "storage/log/compact_turn.h"
 #include "unit/storage/log/one_log.h"
 
 enum { KEYS = 10, HOUR_MS = 3600000 };
@@ -528,28 +529,60 @@ static void log_compact_tries_again_after_a_full_disk(void **state)
 }
 
 /* Each run has a map in memory, so logs take turns. */
+static bool is_compacted_after(struct one_log *one, int64_t ms)
+{
+    simclock_run_for_ms(&one->clock, ms);
+    return look(one).records < 3 * KEYS;
+}
+
+/* Each log has a loop and a clock of its own. All become due in order. */
+static void queue_up(struct one_log *logs, int count)
+{
+    for (int i = 0; i < count; i++) {
+        keys_begin(&logs[i]);
+        fill(&logs[i], 1, 20);
+        simenv_run(logs[i].simenv, do_compact, &logs[i]);
+    }
+    assert_int_equal(compact_turn_waiting(), count - 1);
+}
+
 static void log_compact_waits_for_other_logs(void **state)
 {
-    struct one_log first;
-    struct one_log second;
+    struct one_log logs[3];
 
-    keys_begin(&first);
-    fill(&first, 1, 20);
-    keys_begin(&second);
-    fill(&second, 1, 20);
-    simenv_run(first.simenv, do_compact, &first);
-    compact(&second);
-    assert_int_equal(look(&second).records, 20 * KEYS);
-    simclock_run_for_ms(&first.clock, 5000);
-    assert_true(look(&first).records < 3 * KEYS);
-    /* Looks again by itself, and does not mind another look before that. */
-    simenv_run(second.simenv, do_compact, &second);
-    simclock_run_for_ms(&second.clock, 5000);
-    assert_true(look(&second).records < 3 * KEYS);
-    one_close(&first);
-    one_fini(&first);
-    one_close(&second);
-    one_fini(&second);
+    queue_up(logs, 3);
+    simenv_run(logs[1].simenv, do_compact, &logs[1]); /* it keeps its place */
+    for (int i = 0; i < 3; i++) {
+        for (int later = i + 1; later < 3; later++) {
+            assert_false(is_compacted_after(&logs[later], 5000));
+        }
+        /* Another look before its mail comes changes nothing. */
+        simenv_run(logs[i].simenv, do_compact, &logs[i]);
+        assert_true(is_compacted_after(&logs[i], 5000));
+        one_close(&logs[i]);
+        one_fini(&logs[i]);
+    }
+    assert_int_equal(compact_turn_waiting(), 0);
+}
+
+static void log_compact_skips_logs_that_stopped_waiting(void **state)
+{
+    struct one_log logs[5];
+
+    queue_up(logs, 5);
+    one_close(&logs[2]);
+    logs[3].config.compact = false;
+    log_configure(logs[3].log, &logs[3].config);
+    assert_true(is_compacted_after(&logs[0], 5000));
+    one_close(&logs[1]); /* its mail is on the way */
+    assert_false(is_compacted_after(&logs[3], 5000));
+    assert_true(is_compacted_after(&logs[4], 5000));
+    for (int i = 0; i < 5; i++) {
+        if (logs[i].log != NULL) {
+            one_close(&logs[i]);
+        }
+        one_fini(&logs[i]);
+    }
 }
 
 /* Whatever happens in the middle of a run, at any moment of it. */
@@ -760,6 +793,7 @@ int main(void)
         cmocka_unit_test(log_compact_begins_again_after_a_lost_end),
         cmocka_unit_test(log_compact_dates_a_tombstone_by_the_later_clock),
         cmocka_unit_test(log_compact_waits_for_other_logs),
+        cmocka_unit_test(log_compact_skips_logs_that_stopped_waiting),
         cmocka_unit_test(log_compact_gives_way_to_whatever_happens),
         cmocka_unit_test(log_compact_and_retention_take_turns),
         cmocka_unit_test(log_compact_survives_a_failure_of_each_call),
