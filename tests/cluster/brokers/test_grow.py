@@ -1,6 +1,5 @@
 """`tidemark cluster join`, `balance` and `leave`."""
 import collections
-import itertools
 import os
 import pty
 import signal
@@ -94,8 +93,8 @@ def test_the_loss_of_a_new_broker_never_stops_the_old_one(new_cluster):
     wait_missing(one, 2, 3)
     two.spawn()
     wait_missing(one, 3)
-    # Broker 3 dies at each sync until it has a vote, and returns empty.
-    for at in itertools.count(1):
+    # Broker 3 dies at its first sync, then at the one that stores its vote.
+    for at in 1, 2, 2, 2, 2:
         three.spawn(FAULT_PATHS="quorum/log/0", FAULT_CALLS="sync",
                     FAULT_AT=at, FAULT_HOW="kill")
         assert three.ended(60) == -signal.SIGKILL
