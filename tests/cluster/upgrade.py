@@ -1026,3 +1026,18 @@ def test_a_released_standby_copies_from_a_new_source(new_cluster):
     standby.upgrade()
     assert standby.files() == files
     take_over(main, standby)
+
+
+@only_if(OLD >= 10)
+@pytest.mark.parametrize("old_ids", [(1,), (2, 3)])
+def test_one_broker_grows_with_brokers_of_the_other_version(new_cluster,
+                                                            old_ids):
+    cluster = new_cluster(**{LIMIT: OLD})
+    for node_id in old_ids:
+        cluster[node_id].program = RELEASED
+        del cluster[node_id].settings[LIMIT]
+    cluster.configure(peers=[])
+    cluster.start(cluster[1]).create("t")
+    cluster.configure()
+    cluster[1].reload()
+    cluster.start().wait_in_sync("t", copies=3)
