@@ -1,5 +1,6 @@
 """A partition continues without records that its readers have passed. They go
 back, and get every record that reuses those offsets."""
+import contextlib
 import json
 import shutil
 import signal
@@ -135,6 +136,29 @@ def test_a_running_member_reads_the_new_records(new_cluster, client):
             value for _, _, value in member.records}, 60)
         until("it commits again", lambda: stored(
             cluster.controller(), "g", "t")[0] == 10)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_member_cannot_commit_its_old_position(new_cluster, protocol):
+    cluster, ahead, behind = write_beyond_a_replica(new_cluster)
+    consumer = confluent_kafka.Consumer({
+        "bootstrap.servers": cluster.controller().bootstrap, "group.id": "g",
+        "group.protocol": protocol, "auto.offset.reset": "earliest",
+        "enable.auto.commit": False})
+    old = [confluent_kafka.TopicPartition("t", 0, 8)]  # without an epoch
+    consumer.subscribe(["t"])
+    assert len(consumer.consume(8, 60)) == 8
+    consumer.commit(offsets=old, asynchronous=False)
+    lose_the_tail(cluster, ahead, behind)
+    elect(behind, "--yes")
+    cluster.controller().wait_says('group "g" must join again')
+    cluster.produce("t", NEW)
+    with contextlib.suppress(confluent_kafka.KafkaException):
+        consumer.commit(offsets=old, asynchronous=False)
+    assert read(behind, "g") == NEW
+    assert [record.value() for record in consumer.consume(6, 60)] == NEW
+    consumer.close()
 
 
 @pytest.mark.parametrize("winner", [3, pytest.param(1, marks=pytest.mark.slow)])
