@@ -154,10 +154,11 @@ void scrub_unreadable_open(struct scrub *scrub)
 
 void scrub_unreadable_close(struct scrub *scrub)
 {
+    struct str path;
     void *value;
 
     read_errors_watch(NULL, NULL, NULL);
-    for (size_t at = 0; map_next(&scrub->unreadable, &at, NULL, &value);) {
+    for (size_t at = 0; map_next(&scrub->unreadable, &at, &path, &value);) {
         struct unreadable *file = value;
 
         if (!file->is_verifying) {

@@ -231,13 +231,16 @@ static void load_add_remedy(struct opening *part)
 {
     struct why cause = part->why;
 
-    if (part->has_copies && strstr(cause.text, "could not read \"") != NULL &&
+    if (strstr(cause.text, "could not read \"") != NULL &&
         strstr(cause.text, strerror(EIO)) != NULL) {
-        (void)why_set(&part->why, part->err,
-                      "%s. If the error stays and another replica is in sync, "
-                      "move that file out of the data folder and start again: "
-                      "the broker fetches its records",
-                      cause.text);
+        (void)why_set(&part->why, part->err, "%s. If the error stays%s",
+                      cause.text,
+                      part->has_copies
+                          ? " and another replica is in sync, move that file "
+                            "out of the data folder and start again: the "
+                            "broker fetches its records"
+                          : ", replace that file by a copy from `ddrescue`, "
+                            "which saves the readable records");
     }
 }
 

@@ -5,7 +5,13 @@
 #include "base/mem.h"
 #include "base/must.h"
 
-enum { SCAN_BLOCK_BYTES = 262144, SCAN_BLOCK_BYTES_MIN = 4096 };
+enum {
+    SCAN_BLOCK_BYTES = 262144,
+    SCAN_BLOCK_BYTES_MIN = 4096,
+    SCAN_SECTOR_BYTES = 4096,
+    SCAN_FORGIVEN_MAX = 256, /* reads, each of which may take seconds */
+    SCAN_FILLER = 0xa5,      /* zeros could pass for unused room */
+};
 
 void scan_init(struct scan *scan, struct file *file, uint64_t from,
                uint64_t end)
@@ -21,6 +27,33 @@ void scan_fini(struct scan *scan)
 {
     mem_free(scan->block);
     scan->block = NULL;
+}
+
+/* file_read(), where *got also counts the bytes before an error. */
+static enum err scan_read_sectors(struct scan *scan, uint64_t position,
+                                  uint8_t *into, size_t bytes, size_t *got,
+                                  struct why *why)
+{
+    for (*got = 0; *got < bytes;) {
+        uint64_t at = position + *got;
+        size_t want = MIN(bytes - *got,
+                          SCAN_SECTOR_BYTES - (size_t)at % SCAN_SECTOR_BYTES);
+        size_t read = 0;
+        enum err err = file_read(scan->file, at, into + *got, want, &read, why);
+
+        if (err == ERR_DISK && at + want <= scan->forgives_below &&
+            scan->forgiven++ < SCAN_FORGIVEN_MAX) {
+            memset(into + *got, SCAN_FILLER, want);
+            read = want;
+        } else if (err) {
+            return err;
+        }
+        *got += read;
+        if (read < want) {
+            break;
+        }
+    }
+    return ERR_NONE;
 }
 
 /* Makes the block begin at position and hold bytes bytes, or fewer where the
@@ -43,10 +76,11 @@ static enum err scan_fill(struct scan *scan, uint64_t position, size_t bytes,
     want = (size_t)MIN(scan->end - position, (uint64_t)want);
     err = file_read(scan->file, position + kept, scan->block + kept,
                     want - kept, &got, why);
-    /* An unreadable sector must not count against the batches before it. */
-    if (err == ERR_DISK && want > bytes && bytes > kept) {
-        err = file_read(scan->file, position + kept, scan->block + kept,
-                        bytes - kept, &got, why);
+    if (err == ERR_DISK) {
+        err = scan_read_sectors(scan, position + kept, scan->block + kept,
+                                want - kept, &got, why);
+        /* A bad sector must not count against the batches before it. */
+        err = kept + got >= bytes ? ERR_NONE : err;
     }
     scan->block_at = position;
     scan->block_bytes = err ? 0 : kept + got;

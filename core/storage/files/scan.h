@@ -18,8 +18,11 @@ struct scan {
      * either. NULL: any will do. */
     int32_t (*epoch_of)(void *arg, int64_t offset);
     void *epoch_arg;
+    /* Below this position, a few unreadable sectors count as wrong bytes. */
+    uint64_t forgives_below;
     uint64_t read_bytes; /* from the file, so far */
     uint8_t *block;      /* private from here on */
+    uint32_t forgiven;
     size_t capacity;
     uint64_t block_at;
     size_t block_bytes;

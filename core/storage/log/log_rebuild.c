@@ -631,6 +631,8 @@ enum err log_rebuild_scan(struct log_rebuild *r, struct segment *segment,
         return err;
     }
     log_scan_init(r->log, &pass.scan, handle, from, found->bytes);
+    /* Damage cuts nothing, so even an error that passes does no harm there. */
+    pass.scan.forgives_below = plan->sure;
     segment_rewind(segment, from);
     r->expected = MAX(r->expected, segment->base);
     r->last_end = segment->base;

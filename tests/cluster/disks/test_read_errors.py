@@ -38,6 +38,8 @@ def test_consumers_get_all_records_despite_a_bad_sector(new_cluster, segment):
     assert consume(cluster, "a-b", COUNT) == ALL
     assert "Input/output error; look for errors of the disk" in said(cluster[1])
     wait_whole(cluster, "a-b")
+    assert "steps back" not in said(cluster[1])
+    assert disk.failed_reads() < 1000  # each can take a real disk seconds
     until("it leads again", lambda: cluster.leader("a-b").id == 1)
     assert cluster.read("a-b") == ALL
 
@@ -51,13 +53,22 @@ def test_the_only_copy_loses_only_the_batch_of_a_bad_sector(new_cluster):
         lambda: problems(cluster[1], "lost") == [(1, "t", 20, 29)],
     )
     assert cluster.read("t", offset=30) == ALL[30:]
+    cluster[1].stop()
+    cluster[1].spawn(**disk.env)  # a start reads the damaged segment again
+    assert cluster[1].serves(), cluster[1].told()
+    assert problems(cluster[1], "lost") == [(1, "t", 20, 29)]
+    assert cluster.read("t", offset=30) == ALL[30:]
+    cluster[1].stop()
+    disk.mend()
+    assert cluster.start().read("t") == ALL
 
 
 @pytest.mark.parametrize("suffix", ["index", "timeindex"])
 def test_an_unreadable_index_is_rebuilt(new_cluster, suffix):
     cluster, disk = start(new_cluster, (1,))
     cluster[1].stop()
-    start_with_disks(cluster)
+    cluster[1].spawn(**disk.env)  # now the indexes are only in their files
+    assert cluster[1].serves(), cluster[1].told()
     with cluster[1].connect() as connection:
         part = calls.fetch(connection, "t", 150, part_high=1)
     stamp = next(iter(records.batches(part["Records"]))).max_timestamp

@@ -8,8 +8,8 @@ from folders import said
 from lanes import PARTITIONS, TOPIC
 from partitioning import CONFIG, producing, write_plugin
 from placing import elect_leaders, moves, place, reassign
-from reports import get, listen_for_prometheus, sql, status
-from sick_disks import start_with_disks
+from reports import get, listen_for_prometheus, status
+from sick_disks import start_with_disks, stepped_back, wait_stepped_back
 from volumes import MadeUp
 from volumes import fill as fill_volume
 
@@ -17,19 +17,6 @@ from cluster import until
 
 PREFERRED_LEADER_NOT_AVAILABLE = 80
 VERDICT_S = 12  # a slow disk has stepped back by then
-
-
-def stepped_back(node):
-    query = "select broker_id, stepped_back from brokers"
-    return {broker: fault for broker, fault in sql(node, query) if fault}
-
-
-def wait_stepped_back(node, wanted):
-    until(
-        f"{wanted} has stepped back",
-        lambda: stepped_back(node) == wanted,
-        pause=0.5,
-    )
 
 
 def roles(node, broker):

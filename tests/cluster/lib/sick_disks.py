@@ -1,6 +1,9 @@
-"""Starts brokers whose disks can crawl and fail reads."""
+"""Starts brokers whose disks can crawl and fail reads, and watches them."""
 
 import slow
+from reports import sql
+
+from cluster import until
 
 
 def start_with_disks(cluster):
@@ -12,3 +15,16 @@ def start_with_disks(cluster):
         assert node.serves(), node.told()
     cluster.wait_brokers()
     return disks
+
+
+def stepped_back(node):
+    query = "select broker_id, stepped_back from brokers"
+    return {broker: fault for broker, fault in sql(node, query) if fault}
+
+
+def wait_stepped_back(node, wanted):
+    until(
+        f"{wanted} has stepped back",
+        lambda: stepped_back(node) == wanted,
+        pause=0.5,
+    )
