@@ -573,8 +573,10 @@ static void log_compact_skips_logs_that_stopped_waiting(void **state)
     one_close(&logs[2]);
     logs[3].config.compact = false;
     log_configure(logs[3].log, &logs[3].config);
+    simenv_set_pace(logs[1].simenv, (struct simenv_pace){.mail_us = 50000000});
     assert_true(is_compacted_after(&logs[0], 5000));
-    one_close(&logs[1]); /* its mail is on the way */
+    simenv_set_pace(logs[1].simenv, (struct simenv_pace){1000, 1000, 1000});
+    one_close(&logs[1]); /* its mail is on the way, and slower than a close */
     assert_false(is_compacted_after(&logs[3], 5000));
     assert_true(is_compacted_after(&logs[4], 5000));
     for (int i = 0; i < 5; i++) {
