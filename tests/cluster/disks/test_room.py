@@ -204,22 +204,24 @@ def test_a_mirror_leaves_room_for_local_producers(new_cluster, remedy):
     until("all is copied", lambda: copy[1].on_disk("t")[-1][0] == 27)
 
 
-@pytest.mark.parametrize("remedy", ["trim", "retention"])
-def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy):
+@pytest.mark.parametrize("remedy,but", [
+    ("trim", 2 * MIB), ("retention", 2 * MIB), ("trim", 0), ("retention", 0)])
+def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
+                                                         but):
     cluster = new_cluster()
     volumes, one = start(cluster), cluster[1]
     cluster.create("t", **{"retention.ms": "-1"})
     for _ in range(12):
         cluster.produce("t", [os.urandom(PIECE)], timestamp=1000)
     for volume in volumes.values():
-        fill(volume, but=2 * MIB)
+        fill(volume, but)
     wait_problem(one, "full")
     words = {"trim": ("trim", "t", "--before", "end", "--yes"),
              "retention": ("alter", "t", "--config", "retention.ms=1d")}
     (told,) = rows(one, "topic", *words[remedy])
     assert told["freed_bytes"] // PIECE == 36
     until("the space is free", lambda: all(
-        volume.left() > 7 * MIB for volume in volumes.values()), BEFORE_TIMERS)
+        volume.left() > 5 * MIB for volume in volumes.values()), BEFORE_TIMERS)
     with cluster.leader("t").connect() as connection:
         until("it takes records", lambda: calls.produce(
             connection, "t", batch([b"x"]))["ErrorCode"] == 0)

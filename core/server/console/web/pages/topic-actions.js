@@ -197,7 +197,7 @@ function trimPosition() {
   return { choice, slot, before: () => chosen.before() };
 }
 
-/** Only whole log files free space. @param {Row[]} rows of a dry run */
+/** @param {Row[]} rows of a dry run; only whole log files free space */
 function trimSpace(rows) {
   if (rows[0].freed_bytes === undefined) return false;
   /** @param {string} key */
