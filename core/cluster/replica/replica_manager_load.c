@@ -225,8 +225,8 @@ static void load_retry(struct env_timer *timer)
     }
 }
 
-/* A start cannot tell whether unreadable bytes were acknowledged, and the error
- * may pass. So the operator decides to give that file up. */
+/* A start cannot tell whether an unreadable tail was acknowledged, and the
+ * error may pass. So the operator decides to give that file up. */
 static void load_add_remedy(struct opening *part)
 {
     struct why cause = part->why;

@@ -144,6 +144,7 @@ enum err log_aborts_check(struct log *log, int64_t offset, uint64_t *read_bytes,
     enum err err = ERR_NONE;
 
     log_aborts_scan_init(&scan, log, log->segments);
+    scan.notes.cannot_wait = true;
     for (uint32_t i = 0; !err && ledger != NULL && i < log->segment_count;
          i++) {
         struct segment *segment = log->segments[i];

@@ -449,6 +449,7 @@ struct log_notes {
     int64_t from;       /* batches that begin here or above ... */
     int64_t end;        /* ... and end below this offset */
     int64_t wall_ms;
+    bool cannot_wait;    /* so bad sectors count as damage, not as an error */
     uint64_t read_bytes; /* counted up */
 };
 

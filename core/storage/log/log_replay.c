@@ -349,7 +349,7 @@ static enum err log_replay_batches(struct log_pass *pass,
     enum err err =
         segment_find(segment, notes->from, segment_bytes(segment), &spot, why);
 
-    if (err == ERR_DAMAGED) {
+    if (err == ERR_DAMAGED || (err == ERR_DISK && notes->cannot_wait)) {
         spot.position = 0; /* the scan steps over the damage */
     } else if (err) {
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
@@ -361,6 +361,7 @@ static enum err log_replay_batches(struct log_pass *pass,
         return err == ERR_DAMAGED ? ERR_NONE : err;
     }
     log_scan_init(log, &scan, handle, spot.position, segment_bytes(segment));
+    scan.forgives_below = notes->cannot_wait ? scan.end : 0;
     while (!err && low < notes->end) {
         struct scan_batch batch;
 
@@ -451,6 +452,7 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
                           ? log_visible_end(log)
                           : MIN(log->loaded.visible, log->end_offset),
         .end = INT64_MAX,
+        .cannot_wait = true,
         .wall_ms = env_stamp_now(log->env)};
     enum err err;
 

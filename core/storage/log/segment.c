@@ -657,6 +657,10 @@ static enum err segment_header(struct segment_window *window,
             window->handle->file, spot->position, window->block,
             MIN(left, (uint64_t)SEGMENT_WINDOW_BYTES), &window->bytes, why);
 
+        if (err == ERR_DISK) { /* the bad sector may lie behind the header */
+            err = file_read(window->handle->file, spot->position, window->block,
+                            BATCH_HEADER_BYTES, &window->bytes, why);
+        }
         if (err) {
             return err;
         }
