@@ -33,15 +33,17 @@ from chaos_group import ReadingGroup
 from chaos_load import END, Witness, offset_of, read_kept, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
+from chaos_progress import Progress, held_lanes
 from chaos_queues import DelayedGroup, RawMember
 from chaos_standby import Standby
 from chaos_topics import (ALL_PARTITIONS, BALANCES, CARTS, GROUP, GROUP_TOPIC,
-                          QUEUED, REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
+                          PRODUCED, QUEUED, REMINDERS, SOURCE, STATE, TOPICS,
                           VIEW_PARTITIONS, topic_of)
 from cluster import Cluster, until
 from suite import REAL_PLUGIN_TIME
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
+SICK_S = 20  # of one sick disk, before the clients' progress counts
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 CALM_S = 15  # longer than a producer waits before it repeats a request
@@ -50,8 +52,6 @@ BUSY_ROUNDS = 5
 # Of a broker's memory after its first whole round. Caches fill for some
 # minutes, and the heaps of its threads fragment: that adds about 14 MiB.
 GROWTH_KIB = 32 << 10
-PRODUCED = [topic for topic in TOPICS.values()
-            if topic not in (*TARGETS, CARTS)]
 
 
 def memory_kib(node):
@@ -106,7 +106,8 @@ class Run:
         self.backups.step(may_begin=False)
         for node in self.faults.unharmed([*self.cluster,
                                           *self.standby.cluster]):
-            assert node.alive() or not node.process, (
+            assert (node.alive() or not node.process
+                    or self.faults.has_refused_sector(node)), (
                 f"the broker in {node.folder} has ended with status "
                 f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
@@ -133,10 +134,10 @@ class Run:
                 f"{worker.name} still repeats its offsets {calm:.0f} s after "
                 "the recovery")
 
-    def wait(self, what, ready, seconds=PATIENCE_S):
+    def wait(self, what, ready, seconds=PATIENCE_S, pause=0.3):
         def look():
             self.watch()
-            return ready() or time.sleep(0.3)
+            return ready() or time.sleep(pause)
         return until(what, look, seconds)
 
     def start(self):
@@ -416,12 +417,37 @@ class Run:
                 problems += chaos_sum.check_compacted(stored, copies)
         fail_with(f"PIPELINE {pipeline.group}", problems)
 
+    def check_progress(self, sicken):
+        """One disk is sick, and nothing else fails. The sickness lasts until
+        the clients have made progress; Faults.run() ends it."""
+        node, began = self.faults.bad_disk, time.monotonic()
+        held = held_lanes(self.cluster, node)
+        sicken()
+        self.resume_producers(held)
+        sickness = self.faults.active[-1].name
+        self.wait("time passes", lambda: time.monotonic() > began + SICK_S)
+        with contextlib.closing(Progress(self)) as progress:
+            with contextlib.suppress(TimeoutError):  # the checker names them
+                self.wait("clients make progress", progress.is_made, pause=1)
+            fail_with(f"STANDSTILL while {sickness}", progress.problems)
+            self.fail_for(progress.skipped())
+        self.say(f"clients made progress while {sickness}; that took "
+                 f"{time.time() - progress.since:.0f} s")
+
+    def resume_producers(self, avoided=()):
+        for producer in self.producers:
+            producer.avoided, producer.is_paused = set(avoided), False
+
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process
         self.faults.may_cut_all = may_cut_all
-        for producer in self.producers:
-            producer.is_paused = False
+        self.faults.choose_bad_disk()
         self.recovered_at = math.inf
+        if self.rounds % 2 == 0:
+            kinds = self.faults.sicknesses
+            self.check_progress(
+                kinds[(self.seed - self.rounds // 2) % len(kinds)])
+        self.resume_producers()
         self.changer.is_wanted = True
         self.faults.run(seconds, self.watch_and_back_up)
         self.changer.is_wanted = False

@@ -1,9 +1,9 @@
 """The faults of `make chaos`, and when they begin and end.
 
 They stay within the promise of core/docs/operating.md: any number of brokers
-may crash, lose power, hang or be cut off, but only one disk is lost, damaged or
-rolled back until the cluster is healthy again, and no replica outside the ISR
-is made leader."""
+may crash, lose power, hang or be cut off, but only one disk is lost, damaged,
+rolled back, unreadable, crawling or full until the cluster is healthy again,
+and no replica outside the ISR is made leader."""
 import collections
 import contextlib
 import math
@@ -27,6 +27,11 @@ SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
 WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of workers
 STANDBY_INTERVALS = (1, 3, 6, 10)  # and of the standby
+SICK_SCALE = 5  # a broker needs some time to notice its sick disk
+CRAWL_MS = (100, 250, 500, 1000, 1500)  # for a sync
+SECTOR = 4096
+RESERVE = 256 << 20  # below that, a broker refuses records
+ROOMS = (0, 64 << 10, RESERVE // 2, RESERVE + (64 << 10))  # of a filled volume
 Active = collections.namedtuple("Active", "until name nodes end")
 
 
@@ -81,18 +86,26 @@ class Faults:
         self.clocks_right_since = 0
         self.requests = []  # threads
         self.bad_disk = None  # the broker whose disk may fail in this round
+        self.sicknesses = self.fail_reads, self.crawl, self.fill
         self.may_refuse = False  # to start, since its metadata is damaged
+        self.files_to_give_up = 0  # before its bad sectors pass
         self.may_cut_all = False  # the power of all brokers, in this round
         self.trimmed = collections.Counter()  # partition: the highest offset
 
     def note(self, text):
         self.history.append((time.time(), text))
 
+    def choose_bad_disk(self):
+        """Call it only while all copies are intact and in sync."""
+        if self.bad_disk:
+            self.bad_disk.volume.mend()
+        self.bad_disk = self.chance.choice(self.cluster.nodes)
+        self.may_refuse = False
+        self.files_to_give_up = 2
+
     def run(self, seconds, watch):
         """Injects faults for so long, then ends them all. Calls watch()
         between them."""
-        self.bad_disk = self.chance.choice(self.cluster.nodes)
-        self.may_refuse = False
         end, due = time.monotonic() + seconds, 0
         worker_due = time.monotonic() + self.chance.choice(WORKER_INTERVALS)
         standby_due = time.monotonic() + self.chance.choice(STANDBY_INTERVALS)
@@ -123,7 +136,8 @@ class Faults:
     def inject(self):
         changes = (self.move, self.elect, self.elect, self.trim,
                    self.replace_serializers, self.shift_clock,
-                   self.slow_volumes, self.slow_volumes)
+                   self.slow_volumes, self.slow_volumes, self.sicken,
+                   self.sicken)
         failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
                     self.pause, self.isolate, self.cut, self.cut_one_way,
                     self.cut_one_way, self.slow_disk, self.harm_disk,
@@ -132,7 +146,7 @@ class Faults:
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
         of_brokers = [f for f in self.active
-                      if not f.name.startswith(("worker", "standby"))]
+                      if not f.name.startswith(("worker", "standby", "disk"))]
         if len(of_brokers) >= limit or self.chance.random() < 0.15:
             self.chance.choice(changes)()
         elif self.chance.random() < 0.03:
@@ -154,6 +168,9 @@ class Faults:
             fault.end()
             self.active.remove(fault)
             self.note(f"end of: {fault.name}")
+
+    def has(self, name):
+        return any(fault.name.startswith(name) for fault in self.active)
 
     def unharmed(self, cluster=None):
         return [node for node in cluster or self.cluster
@@ -212,7 +229,8 @@ class Faults:
     def terminate(self, name, node):
         def restart():
             # A broker that has only just started has no handler yet.
-            assert node.ended(120) in (0, -15), node.told()
+            assert (node.ended(120) in (0, -15)
+                    or self.has_refused_sector(node)), node.told()
             node.spawn()
 
         self.begin(name, node.id, [node], restart)
@@ -277,11 +295,46 @@ class Faults:
         self.counts["slow volume"] += 1
         count = self.chance.randint(1, len(nodes))
         for node in self.chance.sample(nodes, count):
+            if node is self.bad_disk and self.has("disk crawls"):
+                continue
             self.note(f"slow volume {node.id}: {sync_ms} ms a sync")
             node.volume.set(sync_ms, read_mb=10)
             with contextlib.suppress(FileNotFoundError):
                 paths = list(node.data.glob("log/*/0*"))
                 slow.evict(self.chance.sample(paths, min(len(paths), 100)))
+
+    def sicken(self):
+        """One sickness at a time. It outlasts the restarts of its broker."""
+        if not self.has("disk"):
+            self.chance.choice(self.sicknesses)()
+
+    def fail_reads(self):
+        """Each segment gets a bad sector, or becomes unreadable. Either that
+        passes, or it stays until the broker has repaired its copies."""
+        node = self.bad_disk
+        is_whole, stays = (self.chance.random() < odds for odds in (0.3, 0.5))
+        self.begin("disk fails reads", f"{node.id}: " + (
+            "all bytes" if is_whole else "a sector") + " of each segment" +
+            (", for good" if stays else ""), [],
+            (lambda: None) if stays else node.volume.mend, SICK_SCALE)
+        for path in sorted(node.data.glob("log/*/*.log")):
+            with contextlib.suppress(FileNotFoundError):
+                size = path.stat().st_size
+                start = self.chance.randrange(0, size + 1, SECTOR)
+                node.volume.fail_reads(path, *(
+                    () if is_whole else (start, min(SECTOR, size - start))))
+
+    def crawl(self):
+        node, sync_ms = self.bad_disk, self.chance.choice(CRAWL_MS)
+        self.begin("disk crawls", f"{node.id}: {sync_ms} ms a sync", [],
+                   node.volume.set, SICK_SCALE)
+        node.volume.set(sync_ms)
+
+    def fill(self):
+        node, room = self.bad_disk, self.chance.choice(ROOMS)
+        self.begin("disk fills", f"{node.id}: {room >> 10} KiB are left", [],
+                   node.space.free, SICK_SCALE)
+        node.space.fill(but=room)
 
     def harm_disk(self):
         node = self.bad_disk
@@ -318,10 +371,28 @@ class Faults:
         self.may_refuse = True
         self.damage(node, self.chance.choice(("meta.db*", "quorum/**/*")))
 
+    def has_refused_sector(self, node):
+        return (node is self.bad_disk and not node.alive()
+                and folders.unreadable_file(node))
+
+    def give_up_file(self, node, path):
+        """Each bad file costs a start, so the others soon become readable."""
+        self.note(f"remedy for {node.id}: {path.relative_to(node.data)} goes")
+        self.counts["unreadable file at a start"] += 1
+        node.forget_model()
+        path.unlink(missing_ok=True)
+        self.files_to_give_up -= 1
+        if self.files_to_give_up <= 0:
+            node.volume.mend()
+        node.spawn()
+
     def follow_remedy(self):
-        """Starts the broker again if it has refused its damaged metadata."""
+        """Starts the broker again if it has refused a bad sector or its damaged
+        metadata."""
         node = self.bad_disk
-        if self.may_refuse and node in self.unharmed() and not node.alive():
+        if node in self.unharmed() and (path := self.has_refused_sector(node)):
+            self.give_up_file(node, path)
+        elif self.may_refuse and node in self.unharmed() and not node.alive():
             assert node.process.returncode > 0, node.told()
             self.note(f"remedy for {node.id}: {folders.remedy(node)}")
             node.forget_model()

@@ -36,6 +36,7 @@ class Producer(Worker):
         self.sequences = collections.Counter()  # by lane
         self.reports = collections.Counter()  # by lane
         self.is_paused = True
+        self.avoided = set()  # lanes
         self.sending = threading.Lock()
         self.client = WriterProcess(cluster, client, name, self.on_report,
                                     timeout_ms,
@@ -55,7 +56,7 @@ class Producer(Worker):
                     self.send(lane, stays)
 
     def may_send(self, lane):
-        return (not self.is_paused and
+        return (not self.is_paused and lane not in self.avoided and
                 self.sequences[lane] - self.reports[lane] < WAITING_MAX)
 
     def send(self, lane, stays=False):
@@ -78,6 +79,13 @@ class Producer(Worker):
         record = self.sent[number]
         record.error, record.reported_at = error, time.time()
         self.reports[record.lane] += 1
+
+    def probe(self, lanes):
+        """Sends each of these lanes a record whose home is that partition,
+        unless a plugin diverts it."""
+        with self.sending:
+            for lane in filter(self.may_send, lanes):
+                self.send(lane, stays=True)
 
     def probe_and_pause(self):
         """Sends a last record to each lane, so that idle lanes are tested."""
@@ -129,9 +137,9 @@ class Witness:
     has seen those that retention and trims delete. It uses the raw client: a
     consumer of librdkafka 2.16 can deadlock when connections fail."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, starts=None):
         self.seen = {p: {} for p in ALL_PARTITIONS + VIEW_PARTITIONS}
-        self.positions = dict.fromkeys(self.seen, 0)
+        self.positions = dict.fromkeys(self.seen, 0) | dict(starts or {})
         self.lock = threading.Lock()
         self.fetchers = [Fetcher(self, node) for node in cluster]
 

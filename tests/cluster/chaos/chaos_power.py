@@ -12,9 +12,11 @@ import threading
 import injuries
 import power
 import slow
+import volumes
 from cluster import Broker, Cluster
 
 PIPE_BYTES = 1 << 20
+VOLUME_BYTES = 8 << 30
 # A kill can come between a call and its record. A rename changes two names.
 UNRECORDED_MAX = 2
 
@@ -67,6 +69,8 @@ class PoweredBroker(Broker):
         self.error = None  # of the thread
         (self.folder / "clock").write_bytes(bytes(8))
         self.volume = slow.SlowDisk(self.folder, logs=False)
+        self.space = volumes.Shared(self.disk.resolve(), VOLUME_BYTES,
+                                    self.folder / "taken")
 
     def spawn(self, before=(), **how):
         if self.check_model() != []:
@@ -85,7 +89,7 @@ class PoweredBroker(Broker):
         super().spawn(before, POWER_ROOT=self.model.root,
                       POWER_JOURNAL=self.journal,
                       CLOCK_FILE=self.folder / "clock", **self.volume.env,
-                      **how)
+                      **self.space.start, **how)
 
     def play(self, reading):
         self.error = None
@@ -153,6 +157,7 @@ class PoweredCluster(Cluster):
         for node in self:
             node.kill()
             node.close_journal()
+            node.volume.mend()
 
     def __exit__(self, *error):
         self.kill()

@@ -23,7 +23,8 @@ class Registrar(Worker):
         with contextlib.suppress(OSError):
             status, text = self.registry.request(
                 "POST", f"/subjects/{self.subject}/versions", sent)
-            assert status in (200, 503), text
+            is_full = status == 500 and b"free some space" in text
+            assert status in (200, 503) or is_full, text
             if status == 200:
                 got = json.loads(text)
                 self.answered.append(

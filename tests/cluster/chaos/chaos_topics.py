@@ -133,6 +133,8 @@ TOPICS = {topic.name: topic for topic in (
     Topic("scattered", width=12, moves=True))}
 # A group with the consumer protocol reads this topic.
 GROUP, GROUP_TOPIC, ASSIGNOR = "readers", TOPICS["scattered"], "lag-aware"
+PRODUCED = [topic for topic in TOPICS.values()
+            if topic not in (*TARGETS, CARTS)]
 ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
 VIEW_PARTITIONS = [(view, index) for view in chaos_views.SOURCES
                    for index in range(PARTITIONS)]

@@ -7,6 +7,7 @@ import pytest
 import chaos_jobs
 import chaos_ledger
 import chaos_order
+import chaos_progress
 import chaos_sum
 import chaos_views
 import eras
@@ -340,3 +341,37 @@ def test_wrongly_finished_records_of_a_queue_are_found():
     assert found(RELEASE) == ["finished without an acknowledgement"]
     assert found(REJECT) == ["no letter"]
     assert found(ACCEPT, b"v") == ["wrong letter"]
+
+
+def standstills(*records, read=ALL):
+    """Producer p owes a record to two partitions, from time 5 on."""
+    return chaos_progress.check({("p", LANE), ("p", OTHER)}, records, 5,
+                                {record.values[0] for record in read})
+
+
+NEW_A, NEW_B, NEW_C = (dataclasses.replace(r, sent_at=6) for r in (A, B, C))
+
+
+def test_one_record_in_each_partition_is_progress():
+    assert standstills(A, NEW_B, NEW_C) == {}
+    assert standstills(NEW_A, NEW_B, NEW_C, read=[B, C]) == {}
+
+
+@pytest.mark.parametrize("change", (
+    {"reported_at": None}, {"error": "timed out"}, {"sent_at": 4},
+    {"producer": "q"}, {"home": LANE}, {"home": DROPPED}))
+def test_a_planted_standstill_of_a_producer_is_found(change):
+    assert standstills(dataclasses.replace(NEW_A, **change), NEW_B) == {
+        ("p", OTHER): "no acknowledgement"}
+
+
+def test_a_planted_standstill_of_the_reader_is_found():
+    assert standstills(NEW_A, NEW_B, read=[A]) == {
+        ("p", LANE): "acknowledged, but not read"}
+
+
+def test_only_partitions_with_enough_healthy_replicas_owe_progress():
+    replicas = {("plain", 0): [1, 2, 3], ("plain", 1): [1, 2],
+                ("fragile", 0): [1, 2], ("fragile", 1): [2, 3]}
+    assert chaos_progress.writable(replicas, 1) == {("plain", 0)}
+    assert chaos_progress.writable(replicas, 4) == set(replicas)
