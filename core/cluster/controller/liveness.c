@@ -17,6 +17,7 @@ struct liveness {
     uint64_t wanted; /* the index that this node should have applied */
     struct quorum_proposal transfer;
     bool is_transferring;
+    enum broker_fault transfer_cause;
     int64_t room_ms; /* when its disk last had more room than the reserve */
     struct step_back_report report;
 };
@@ -370,11 +371,16 @@ static void liveness_send(struct liveness *liveness,
 static void liveness_transferred(struct quorum_proposal *transfer, enum err err,
                                  uint64_t index)
 {
+    struct liveness *liveness =
+        container_of(transfer, struct liveness, transfer);
+
     (void)index;
-    container_of(transfer, struct liveness, transfer)->is_transferring = false;
+    liveness->is_transferring = false;
     if (err == ERR_NONE) { /* else the next tick tries again */
-        trace(TRACE_WARN, "another broker took over as controller, because "
-                          "this broker's disk is full, slow or failing");
+        trace(TRACE_WARN,
+              "another broker took over as controller, because this broker's "
+              "disk is %s",
+              broker_fault_name(liveness->transfer_cause));
     }
 }
 
@@ -384,12 +390,14 @@ static void liveness_find_better_disk(struct liveness *liveness, int64_t now_ms)
 {
     const struct controller *controller = liveness->controller;
     const struct state *state = controller_state(controller);
+    const struct broker *self =
+        brokers_find(state->brokers, controller->options.node_id);
     bool is_full = now_ms - liveness->room_ms >= LIVENESS_GRACE_MS;
 
-    if (!is_full && !brokers_has_stepped_back(state->brokers,
-                                              controller->options.node_id)) {
+    if (!is_full && (self == NULL || self->fault == BROKER_FAULT_NONE)) {
         return;
     }
+    liveness->transfer_cause = is_full ? BROKER_FAULT_FULL : self->fault;
     list_each(at, &liveness->nodes)
     {
         const struct liveness_node *node =

@@ -97,6 +97,12 @@ static enum err elect_check(struct cluster_verb *job,
                        "status`",
                        p->topic->name.ptr, p->index, id);
     }
+    if (brokers_has_stepped_back(job->view.state.brokers, id)) {
+        return why_set(&job->cli.why, ERR_INVALID,
+                       "broker %d has stepped back because of its disk: see "
+                       "`tidemark cluster status`",
+                       id);
+    }
     if (!cluster_partition_is_in_sync(p, id)) {
         return why_set(&job->cli.why, ERR_INVALID,
                        "broker %d is not in sync with the leader, broker %d: "

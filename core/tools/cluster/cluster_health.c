@@ -1,6 +1,7 @@
 /* cluster_health.c - see cluster_health.h. */
 #include "tools/cluster/cluster_health.h"
 
+#include "metadata/model/election_core.h"
 #include "tools/client/ask.h"
 #include "tools/cli/print.h"
 
@@ -211,8 +212,9 @@ static void health_add_stepped_back(struct health *h,
                             broker->id, broker_fault_name(broker->fault)),
                arena_printf(h->arena,
                             "it goes on copying, and returns automatically "
-                            "when %s",
-                            remedies[broker->fault]));
+                            "when %s. Otherwise replace the disk, or run "
+                            "`tidemark cluster leave %d`",
+                            remedies[broker->fault], broker->id));
 }
 
 static void health_check_brokers(struct health *h,
@@ -291,6 +293,23 @@ static struct str health_offline_remedy(struct health *h,
     return remedy;
 }
 
+static struct str health_behind_remedy(struct health *h,
+                                       const struct topic_partition *p)
+{
+    for (int32_t i = 0; i < p->replicas_count; i++) {
+        int32_t id = p->replicas[i];
+
+        if (h->view->controller >= 0 &&
+            brokers_is_live(h->view->state.brokers, id) &&
+            election_spares(h->view->state.brokers, p, id)) {
+            return arena_printf(h->arena,
+                                "broker %d has stepped back: see above", id);
+        }
+    }
+    return STR_LIT("replicas catch up automatically while their broker runs; "
+                   "if they do not, check its log and its disk");
+}
+
 static void health_check_partitions(struct health *h, enum cluster_health kind,
                                     const char *effect)
 {
@@ -304,16 +323,14 @@ static void health_check_partitions(struct health *h, enum cluster_health kind,
         }
     }
     if (first != NULL) {
-        health_add(
-            h,
-            arena_printf(h->arena, "%s %s %s: %s",
-                         print_number(h->arena, count).ptr,
-                         count == 1 ? "partition is" : "partitions are",
-                         cluster_health_name(kind), effect),
-            kind == CLUSTER_OFFLINE
-                ? health_offline_remedy(h, first)
-                : STR_LIT("replicas catch up automatically while their broker "
-                          "runs; if they do not, check its log and its disk"));
+        health_add(h,
+                   arena_printf(h->arena, "%s %s %s: %s",
+                                print_number(h->arena, count).ptr,
+                                count == 1 ? "partition is" : "partitions are",
+                                cluster_health_name(kind), effect),
+                   kind == CLUSTER_OFFLINE
+                       ? health_offline_remedy(h, first)
+                       : health_behind_remedy(h, first->is));
     }
 }
 

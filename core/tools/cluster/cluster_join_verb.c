@@ -142,6 +142,22 @@ static const char *join_find_absent(const struct party *party,
                              .ptr;
 }
 
+/* NULL: no broker of the party has stepped back. */
+static const char *join_find_stepped_back(const struct party *party,
+                                          struct cluster_view *view)
+{
+    for (int32_t i = 0; i < party->count; i++) {
+        if (brokers_has_stepped_back(view->state.brokers, party->ids[i])) {
+            return arena_printf(&view->arena,
+                                "broker %d has stepped back because of its "
+                                "disk: see `tidemark cluster status`",
+                                party->ids[i])
+                .ptr;
+        }
+    }
+    return NULL;
+}
+
 static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
 {
     const struct party *party = arg;
@@ -154,6 +170,9 @@ static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
         }
     }
     left.obstacle = join_find_absent(party, view);
+    if (left.obstacle == NULL && left.partitions > 0) {
+        left.obstacle = join_find_stepped_back(party, view);
+    }
     if (!view->has_peers || view->controller < 0) {
         left.obstacle = view->has_peers
                             ? "there is no controller"

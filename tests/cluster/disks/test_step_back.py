@@ -49,12 +49,21 @@ def test_a_slow_controller_steps_back_but_helps_when_needed(new_cluster):
         disks[sick.id].set(sync_ms=300)
         wait_stepped_back(good, {sick.id: "slow"})
         wait_roles(good, sick, {"alone"}, {"alone", "all"})
-        until("it hands over", lambda: cluster.controller() is not sick)
+        sick.wait_says("another broker took over as controller")
+        assert cluster.controller() is not sick
         report = status(good, code=0)
         assert [b["id"] for b in report["broker"]
                 if b["state"] == "stepped-back"] == [sick.id]
         assert (f"broker {sick.id} has stepped back, because its disk is slow"
                 in report["problem"][0]["text"])
+        assert "stepped back: see above" in report["problem"][1]["remedy"]
+        assert "because this broker's disk is slow" in said(sick)
+        for words in (
+            ("join", sick.id, "--timeout", "1s"),
+            ("elect", TOPIC, "--partition", 0, "--broker", sick.id, "--yes"),
+        ):
+            done = good.cli("cluster", *words, "--data", good.data, status=1)
+            assert "has stepped back because of its disk" in done.stderr
         assert "tidemark_stepped_back 1" in get(sick, "/metrics")[1]
         assert (elect_leaders(good, "all")["ErrorCode"] ==
                 PREFERRED_LEADER_NOT_AVAILABLE)
