@@ -24,7 +24,7 @@ static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
     fingerprint_int(&h, offset->committed_at_ms);
     /* The table has NULL for every negative time. */
     fingerprint_int(&h, MAX(offset->expire_at_ms, (int64_t)-1));
-    if (offset->progress.cut_from > 0) {
+    if (offset->progress.cut_from > 0 || offset->progress.must_rejoin) {
         fingerprint_int(&h, offset->progress.cut_from);
         fingerprint_int(&h, offset->progress.generation);
         fingerprint_int(&h, offset->progress.must_rejoin);

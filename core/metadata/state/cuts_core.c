@@ -9,6 +9,10 @@
 
 #include <stdlib.h>
 
+/* A running consumer has fetched from the new leader by then. A later commit of
+ * the old offset is valid, because new records may have reached it. */
+enum { CUTS_LATE_COMMIT_MS = 60000 };
+
 struct cut cuts_at(struct uuid topic_id, int32_t partition, int64_t end)
 {
     return (struct cut){
@@ -88,7 +92,14 @@ struct cuts_search {
     struct cut_positions found;
 };
 
-/* Adds the position if it lies beyond a cut. */
+static bool cuts_has_members(const struct state *state, struct str group_id)
+{
+    const struct stored_group *group = groups_find(&state->groups, group_id);
+
+    return group != NULL && group->members_count > 0;
+}
+
+/* Adds the position if it or its reader may lie beyond a cut. */
 static void cuts_check(struct cuts_search *search, struct cut_position it,
                        int32_t epoch)
 {
@@ -102,14 +113,21 @@ static void cuts_check(struct cuts_search *search, struct cut_position it,
     }
     key.topic_id = topics_resolve(topics, topic)->id;
     cut = bsearch(&key, search->cuts, search->count, sizeof(key), cuts_compare);
-    it.to = cut == NULL ? it.from : cuts_limit(cut, it.from, epoch);
-    if (cut != NULL && it.to < it.from) {
+    if (cut == NULL) {
+        return;
+    }
+    it.to = cuts_limit(cut, it.from, epoch);
+    it.place.group_id = arena_str(search->arena, it.place.group_id);
+    it.place.topic_name = arena_str(search->arena, topic->name);
+    if (it.to < it.from) {
         it.is_noticed = epoch >= 0 && it.to == cut->end;
-        it.place.group_id = arena_str(search->arena, it.place.group_id);
-        it.place.topic_name = arena_str(search->arena, topic->name);
         it.transaction = arena_str(search->arena, it.transaction);
         *ARRAY_PUSH_LEAN(search->arena, search->found.items,
                          search->found.count) = it;
+    } else if (it.reader == CUT_GROUP && epoch == -1 &&
+               cuts_has_members(search->state, it.place.group_id)) {
+        *ARRAY_PUSH_LEAN(search->arena, search->found.unsure,
+                         search->found.unsure_count) = it.place;
     }
 }
 
@@ -222,9 +240,28 @@ static void cuts_lower_offset(struct state_step *step, struct correcting *c,
     }
 }
 
+static void cuts_mark_members(struct state_step *step,
+                              const struct offset_place *place)
+{
+    struct state *state = step->state;
+    struct offset *offset = offsets_find_writable(&state->offsets, place);
+    struct offset value = *offset;
+
+    value.progress.must_rejoin = step->result->groups_cut = true;
+    value.progress.generation =
+        groups_find(&state->groups, place->group_id)->generation;
+    (void)offsets_put(&state->offsets, place, &value, offset_metadata(offset),
+                      step->rows);
+}
+
 void cuts_apply(struct state_step *step, struct cut_positions positions,
                 struct str source, int64_t at_ms)
 {
+    for (size_t i = 0; step->state->schema_version >= STATE_SCHEMA_OF_CUTS &&
+                       i < positions.unsure_count;
+         i++) {
+        cuts_mark_members(step, &positions.unsure[i]);
+    }
     for (size_t i = 0; i < positions.count;) {
         struct correcting c = state_correcting(
             step,
@@ -263,7 +300,8 @@ bool cuts_is_stale(const struct state *state, const struct offset_place *place,
     const struct topic_partition *p;
     const struct stored_group *group;
 
-    if (last == NULL || last->progress.cut_from == 0 ||
+    if (last == NULL ||
+        (last->progress.cut_from == 0 && !last->progress.must_rejoin) ||
         commit->offset <= last->offset) {
         return false;
     }
@@ -271,7 +309,7 @@ bool cuts_is_stale(const struct state *state, const struct offset_place *place,
                         topics_find_id(&state->topics, place->topic_id))
              ->partitions[place->partition];
     /* After a fork, records of older epochs follow the cut. */
-    if (commit->leader_epoch >= 0 &&
+    if (commit->leader_epoch >= 0 && last->progress.cut_from > 0 &&
         (p->conflict_to == 0 || p->conflict_from != last->offset)) {
         return commit->leader_epoch < p->forced_epoch;
     }
@@ -281,7 +319,9 @@ bool cuts_is_stale(const struct state *state, const struct offset_place *place,
     }
     /* Nothing else shows where a reader without a membership has read. */
     return commit->leader_epoch < 0 &&
-           commit->offset == last->progress.cut_from;
+           commit->offset == last->progress.cut_from &&
+           commit->committed_at_ms - CUTS_LATE_COMMIT_MS <
+               last->committed_at_ms;
 }
 
 bool cuts_has_old_members(const struct state *state,

@@ -40,6 +40,10 @@ struct cut_position {
 struct cut_positions {
     struct cut_position *items; /* sorted by group, topic and partition */
     size_t count;
+    /* The offsets before a cut whose running members may have read beyond it,
+     * and commit no leader epoch by which they would notice. */
+    struct offset_place *unsure;
+    size_t unsure_count;
 };
 
 /* The cut of a partition that has only one history. */
@@ -53,8 +57,8 @@ const char *cuts_reader_name(enum cut_reader reader);
 /* Sorts the cuts, and walks all offsets once. All texts lie in the arena. */
 struct cut_positions cuts_find(const struct state *state, struct cut *cuts,
                                size_t count, struct arena *arena);
-/* Lowers the positions that cuts_find() has just given. source: for
- * offsets_history. */
+/* Lowers the positions that cuts_find() has just given, and marks the members
+ * that must join again. source: for offsets_history. */
 void cuts_apply(struct state_step *step, struct cut_positions positions,
                 struct str source, int64_t at_ms);
 

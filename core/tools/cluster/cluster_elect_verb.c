@@ -209,10 +209,10 @@ static void elect_explain_readers(const struct cluster_verb *job,
                 "skip new records.\nBefore producers write again, lower the "
                 "offsets beyond the new end with\n`tidemark group reset`.\n",
                 STATE_SCHEMA_OF_CUTS);
-    } else if (plan->lowered.count > 0) {
-        fputs("First stop consumers that choose their own partitions, or use "
-              "Platformatic's\nclient. Other members of groups go back "
-              "automatically.\n",
+    } else {
+        fputs("First stop consumers that choose their own partitions, have "
+              "never committed,\nor use Platformatic's client. Other members "
+              "of groups go back automatically.\n",
               stderr);
     }
 }

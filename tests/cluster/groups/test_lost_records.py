@@ -4,6 +4,7 @@ import contextlib
 import json
 import shutil
 import signal
+import subprocess
 
 import confluent_kafka
 import pytest
@@ -25,6 +26,18 @@ topics = { t = { partitions = 1, replication_factor = 2,
 views = { v = { from = "t", where = { key = { exists = false } } } }"""
 KEPT, LOST = [b"kept"] * 4, [b"lost"] * 4
 NEW = [b"new %d" % n for n in range(6)]
+BUSY_MEMBER = """
+import kafka, sys
+consumer = kafka.KafkaConsumer(
+    "t", bootstrap_servers=sys.argv[1], group_id="g", enable_auto_commit=False,
+    heartbeat_interval_ms=100, consumer_timeout_ms=60000)
+for record in consumer:
+    print(record.value.decode(), flush=True)
+    if record.offset == 9:
+        break
+    if record.offset == 7 and record.value == b"lost":
+        input()
+"""
 
 
 def write_beyond_a_replica(new_cluster):
@@ -136,6 +149,39 @@ def test_a_running_member_reads_the_new_records(new_cluster, client):
             value for _, _, value in member.records}, 60)
         until("it commits again", lambda: stored(
             cluster.controller(), "g", "t")[0] == 10)
+
+
+def test_a_member_that_has_not_committed_the_lost_records(new_cluster):
+    """Its client has no leader epochs, and its stored offset is valid."""
+    cluster, ahead, behind = write_beyond_a_replica(new_cluster)
+    boss = cluster.controller()
+    commit(boss, "g", "t", len(KEPT), epoch=-1)
+    python = clients.KAFKA_PYTHON_2.command[0]
+    with subprocess.Popen([python, "-c", BUSY_MEMBER, boss.bootstrap],
+                          stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as member:
+        assert [member.stdout.readline().strip() for _ in LOST] == LOST
+        lose_the_tail(cluster, ahead, behind)
+        assert lowered(elect(behind, "--yes", "--json")) == []
+        cluster.produce("t", NEW)
+        behind.stop()  # the mark is stored, and is part of the digest
+        cluster.start(behind)
+        assert set(member.communicate(b"\n")[0].splitlines()) == set(NEW)
+
+
+@pytest.mark.slow
+def test_the_old_offset_becomes_valid_again(new_cluster):
+    cluster, ahead, behind = write_beyond_a_replica(new_cluster)
+    boss = cluster.controller()
+    commit(boss, "g", "t", 8, epoch=-1)
+    lose_the_tail(cluster, ahead, behind)
+    elect(behind, "--yes")
+    cluster.produce("t", LOST)
+
+    def is_stored():
+        commit(boss, "g", "t", 8, epoch=-1)
+        return stored(boss, "g", "t")[0] == 8
+    until("the commit counts", is_stored, 120, pause=2)
 
 
 @pytest.mark.slow
