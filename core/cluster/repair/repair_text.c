@@ -81,10 +81,14 @@ struct str repair_text_remedy(const struct repair_finding *finding,
     if (verdict->state == REPAIR_LOST) {
         return arena_printf(
             arena,
-            "if you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
+            "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
             "put it back and start the broker (for a backup, see \"Lost "
             "offsets\" in the page Problems); otherwise run `tidemark cluster "
             "accept-loss %s --partition %d`",
+            finding->damage.cause == LOG_DAMAGE_UNREADABLE
+                ? "the error may pass, and `tidemark cluster verify` reads "
+                  "them again. If it stays, and "
+                : "",
             finding->topic->name.ptr, finding->partition,
             (long long)finding->damage.base, finding->broker,
             text_topic(finding->topic), finding->partition);

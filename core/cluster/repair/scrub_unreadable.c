@@ -1,8 +1,8 @@
 /* scrub_unreadable.c - verifies the files around a read that has failed.
  *
  * The reader gets a retriable error. The verification then finds out which
- * offsets are damaged, or rebuilds an index, so a passing error costs nothing.
- * Its own reads fail too, so a file rests for a while afterwards. */
+ * offsets are damaged, or rebuilds an index. The error may pass, so it is
+ * repeated, after ever longer rests, until the damage has gone. */
 #include "cluster/repair/scrub_private.h"
 
 #include "base/mem.h"
@@ -14,7 +14,9 @@
 
 enum {
     UNREADABLE_FILES_MAX = 1000, /* further files wait for their next read */
-    UNREADABLE_REST_MS = 10000,
+    UNREADABLE_REST_MS_MIN = 2000,
+    UNREADABLE_REST_MS_MAX = 300000, /* each try may stall the disk */
+    UNREADABLE_AGAIN_MS = 10000,     /* the longest rest after a new error */
     UNREADABLE_BUSY_MS = 200,
     UNREADABLE_BUSY_TRIES = 50,
 };
@@ -23,8 +25,13 @@ enum {
 struct unreadable {
     struct scrub *scrub;
     char *path;
+    int64_t base;    /* of its segment */
+    int64_t damaged; /* the first such offset of this pass; -1: none */
     int32_t tries;
+    int32_t rest_ms;
     bool is_verifying;
+    bool is_retry;         /* this pass expects to fail */
+    bool has_failed_again; /* during the rest */
     struct env_timer timer;
     struct scrub_slice slice;
 };
@@ -47,6 +54,26 @@ static void unreadable_verify(struct env_timer *timer)
     scrub_submit(file->scrub, &file->slice);
 }
 
+/* After a rest: verifies the whole segment if another read has failed, or else
+ * from the first damage on. */
+static void unreadable_repeat(struct env_timer *timer)
+{
+    struct unreadable *file = container_of(timer, struct unreadable, timer);
+
+    if (!file->has_failed_again && file->damaged < 0) {
+        unreadable_forget(timer);
+        return;
+    }
+    file->slice.verify.from =
+        file->has_failed_again ? file->base : file->damaged;
+    file->is_retry = !file->has_failed_again;
+    file->has_failed_again = false;
+    file->damaged = -1;
+    file->tries = 0;
+    timer->fire = unreadable_verify;
+    unreadable_verify(timer);
+}
+
 static void unreadable_sliced(struct scrub_slice *slice)
 {
     struct unreadable *file = container_of(slice, struct unreadable, slice);
@@ -58,15 +85,36 @@ static void unreadable_sliced(struct scrub_slice *slice)
         unreadable_forget(&file->timer);
         return;
     }
+    if (file->damaged < 0 &&
+        (verify->err == ERR_NONE
+             ? verify->damaged < verify->next
+             : file->is_retry && verify->err != ERR_CLOSED)) {
+        file->damaged = verify->err ? verify->from : verify->damaged;
+    }
     verify->from = verify->err ? verify->from : verify->next;
     if (verify->err == ERR_BUSY && ++file->tries < UNREADABLE_BUSY_TRIES) {
         delay_ms = UNREADABLE_BUSY_MS;
     } else if (verify->err || verify->checks_files ||
                verify->from >= MIN(verify->to, verify->segment_end)) {
-        file->timer.fire = unreadable_forget;
-        delay_ms = UNREADABLE_REST_MS;
+        file->rest_ms = MIN(MAX(2 * file->rest_ms, UNREADABLE_REST_MS_MIN),
+                            UNREADABLE_REST_MS_MAX);
+        file->timer.fire = unreadable_repeat;
+        delay_ms = file->rest_ms;
     }
     env_timer_set(file->scrub->env, &file->timer, delay_ms);
+}
+
+/* A read of a file that is known has failed. Returns whether that is news. */
+static bool unreadable_fail_again(struct unreadable *file)
+{
+    if (file->timer.fire != unreadable_repeat) {
+        return !file->is_retry;
+    }
+    if (!file->has_failed_again && file->rest_ms > UNREADABLE_AGAIN_MS) {
+        env_timer_set(file->scrub->env, &file->timer, UNREADABLE_AGAIN_MS);
+    }
+    file->has_failed_again = true;
+    return true;
 }
 
 /* Aims the slice at the segment of "TOPIC-PARTITION/BASE.SUFFIX", or else at
@@ -127,9 +175,11 @@ static void unreadable_heard(void *arg, const char *path, const char *text)
         (in_data == NULL || unreadable_below(in_data, "quorum") == NULL)) {
         return;
     }
-    step_back_note_error(scrub->options.step_back);
-    if (map_find(&scrub->unreadable, str_of(path)) != NULL ||
-        map_count(&scrub->unreadable) >= UNREADABLE_FILES_MAX) {
+    file = map_find(&scrub->unreadable, str_of(path));
+    if (file == NULL || unreadable_fail_again(file)) {
+        step_back_note_error(scrub->options.step_back);
+    }
+    if (file != NULL || map_count(&scrub->unreadable) >= UNREADABLE_FILES_MAX) {
         return;
     }
     trace_gated(&scrub->unreadable_lines, env_now_ms(scrub->env), 2, "%s",
@@ -140,6 +190,8 @@ static void unreadable_heard(void *arg, const char *path, const char *text)
     file = MEM_NEW(struct unreadable);
     *file = (struct unreadable){.scrub = scrub,
                                 .path = mem_dupz(path),
+                                .base = slice.verify.from,
+                                .damaged = -1,
                                 .timer.fire = unreadable_verify,
                                 .slice = slice};
     map_put(&scrub->unreadable, str_of(file->path), file);

@@ -182,6 +182,9 @@ static void verify_run(struct work *work)
     }
     if (job->skips_batches) {
         verify->err = verify_open_log(job, &file);
+        if (file != NULL && job->unreadable.end_offset > 0) {
+            verify_retry_read(job, file);
+        }
         file_close(file);
         return;
     }
@@ -226,6 +229,21 @@ static bool verify_can_restore(struct log *log, const struct log_damage *known)
            !log_compact_is_busy(log) && segment->held[0] != NULL;
 }
 
+/* A read error may pass, so each verification tries such a range again. */
+static void verify_note_unreadable(struct verify_job *job,
+                                   const struct log_damage *known)
+{
+    struct segment_damage bytes;
+
+    if (known->cause == LOG_DAMAGE_UNREADABLE && !job->segment->is_rebuilt &&
+        segment_damage_at(job->segment, 0, &bytes)) {
+        while (bytes.end_offset <= job->verify->begin &&
+               segment_damage_at(job->segment, bytes.end_position, &bytes)) {
+        }
+        job->unreadable = bytes;
+    }
+}
+
 /* Chooses the segment to read, or gives the result at once. */
 static void verify_choose(struct verify_job *job)
 {
@@ -248,6 +266,7 @@ static void verify_choose(struct verify_job *job)
     if (has_damage && known.from <= from) {
         verify_take_segment(job, verify_find_segment(log, from));
         job->skips_batches = true; /* the file may still be restored */
+        verify_note_unreadable(job, &known);
         verify->next = MIN(MIN(known.to, verify->to), job->end_offset);
     } else if (from >= log->flush.flushed.offset) {
         verify->err = ERR_BUSY;

@@ -3,12 +3,14 @@
 #include "storage/log/verify_private.h"
 
 #include "base/array.h"
+#include "base/mem.h"
 #include "storage/files/names.h"
 
 enum {
     VERIFY_SEEK_ENTRIES = 4,
     VERIFY_SECTOR_BYTES = 4096,
     VERIFY_SECTORS_MAX = 64, /* unreadable ones that are stepped over singly */
+    VERIFY_RETRY_BYTES = 4 << 20,
 };
 
 enum err verify_open_log(struct verify_job *job, struct file **out)
@@ -206,4 +208,19 @@ enum err verify_batches(struct verify_job *job)
     scan_fini(&scan);
     file_close(named.file);
     return err;
+}
+
+void verify_retry_read(struct verify_job *job, struct file *file)
+{
+    const struct segment_damage *range = &job->unreadable;
+    size_t bytes = (size_t)MIN(range->end_position - range->position,
+                               (uint64_t)VERIFY_RETRY_BYTES);
+    void *block = mem_alloc(bytes);
+
+    file_bypass_cache(file);
+    if (!file_read_whole(file, range->position, block, bytes, NULL)) {
+        job->fault = VERIFY_READABLE;
+    }
+    job->verify->read_bytes += bytes;
+    mem_free(block);
 }

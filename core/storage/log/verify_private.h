@@ -13,6 +13,7 @@
 enum verify_fault {
     VERIFY_SOUND,
     VERIFY_INDEX,    /* an index is missing or wrong */
+    VERIFY_READABLE, /* the disk can read bytes again that count as damage */
     VERIFY_RESIZED,  /* the .log has another size, or ends at another offset */
     VERIFY_REPLACED, /* its name belongs to another file than the open one */
     VERIFY_MISSING,
@@ -34,6 +35,7 @@ struct verify_job {
     /* The segment, as the slice began: */
     struct segment *segment; /* a reference; NULL: nothing is read */
     bool skips_batches;      /* only its .log's name and size are checked */
+    struct segment_damage unreadable; /* to try again; end_offset 0: none */
     bool is_closed;
     uint64_t bytes;      /* written */
     int64_t end_offset;  /* of those */
@@ -78,6 +80,8 @@ bool verify_is_unwritten(const struct log *log, const char *path,
 /* Opens the .log by name. *out: NULL if it has a fault. */
 MUST_USE enum err verify_open_log(struct verify_job *job, struct file **out);
 MUST_USE enum err verify_batches(struct verify_job *job);
+/* Tries to read the first bytes of job->unreadable from the device. */
+void verify_retry_read(struct verify_job *job, struct file *file);
 /* The scan stands at a bad batch, where offset low was expected. Moves it to
  * the next good one. */
 struct segment_damage verify_skip_damage(struct scan *scan, int64_t low,

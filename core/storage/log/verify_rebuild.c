@@ -308,12 +308,35 @@ static void rebuild_clear_missing(const struct rebuild *r, int64_t base)
     }
 }
 
+/* Clears the unreadable ranges in which the rebuild has found good batches. */
+static void rebuild_clear_readable(const struct rebuild *r, int64_t from)
+{
+    struct log *log = r->job->log;
+    struct log_damage known;
+
+    while (from < r->low && log_damage_in(log, from, r->low, &known)) {
+        int64_t begin = MAX(known.from, from);
+        int64_t end = MIN(known.to, r->low);
+        struct log_damage bad;
+
+        if (!damage_find(&r->damage, begin, end, &bad)) {
+            bad.from = bad.to = end;
+        }
+        if (known.cause == LOG_DAMAGE_UNREADABLE && begin < bad.from) {
+            (void)!log_damage_clear(log, begin, bad.from, NULL); /* retried */
+        }
+        from = MIN(bad.to, end);
+    }
+}
+
 /* The damage is stored first: the new files no longer show it. */
 static enum err rebuild_install(struct rebuild *r)
 {
     struct verify_job *job = r->job;
-    const char *reason =
-        job->fault == VERIFY_INDEX ? job->what.text : "its .log had changed";
+    const char *reason = job->fault == VERIFY_INDEX ? job->what.text
+                         : job->fault == VERIFY_READABLE
+                             ? "its .log is readable again"
+                             : "its .log had changed";
     struct why *why = &job->verify->why;
     int64_t base = r->fresh->base;
     enum err err = ERR_NONE;
@@ -344,6 +367,9 @@ static enum err rebuild_install(struct rebuild *r)
         rebuild_tell(job, NAMES_LOG,
                      "it was deleted or replaced, but was still open");
         rebuild_clear_missing(r, base);
+    }
+    if (job->fault == VERIFY_READABLE) {
+        rebuild_clear_readable(r, base);
     }
     rebuild_tell(job, NAMES_INDEX, reason);
     rebuild_tell(job, NAMES_TIMES, reason);

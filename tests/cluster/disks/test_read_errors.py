@@ -63,6 +63,34 @@ def test_the_only_copy_loses_only_the_batch_of_a_bad_sector(new_cluster):
     assert cluster.start().read("t") == ALL
 
 
+@pytest.mark.parametrize("segment", [0, -1], ids=["oldest", "active"])
+def test_an_error_that_passes_loses_nothing(new_cluster, segment):
+    cluster, disk = start(new_cluster, (1,))
+    path = segment_files(cluster[1], "t")[segment]
+    first = int(path.stem)
+
+    def wait_lost(*starts):
+        wanted = [(1, "t", first + n, first + n + 9) for n in starts]
+
+        def is_reported():
+            with cluster[1].connect() as connection:
+                calls.fetch(connection, "t", first)
+            return problems(cluster[1], "lost") == wanted
+
+        until(f"{wanted} is lost", is_reported, pause=0.5)
+
+    disk.fail_reads(path, 150_000, 4096)
+    disk.fail_reads(path, 350_000, 4096)
+    wait_lost(10, 30)
+    disk.mend()
+    disk.fail_reads(path, 350_000, 4096)
+    wait_lost(30)
+    disk.mend()
+    wait_lost()
+    cluster.produce("t", [b"new"])
+    assert cluster.read("t") == [*ALL, (COUNT, b"new")]
+
+
 @pytest.mark.parametrize("suffix", ["index", "timeindex"])
 def test_an_unreadable_index_is_rebuilt(new_cluster, suffix):
     cluster, disk = start(new_cluster, (1,))
