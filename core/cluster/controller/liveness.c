@@ -385,7 +385,8 @@ static void liveness_transferred(struct quorum_proposal *transfer, enum err err,
 }
 
 /* A controller with a full disk refuses new topics and producers for the whole
- * cluster, and one with a slow disk delays all commits. So it hands over. */
+ * cluster, and one with a slow disk delays all commits. So it hands over, but
+ * not to a leaving broker, which would hand back at once. */
 static void liveness_find_better_disk(struct liveness *liveness, int64_t now_ms)
 {
     const struct controller *controller = liveness->controller;
@@ -404,6 +405,7 @@ static void liveness_find_better_disk(struct liveness *liveness, int64_t now_ms)
             container_of(at, struct liveness_node, node);
 
         if (node->has_room && brokers_is_live(state->brokers, node->id) &&
+            brokers_is_staying(state->brokers, node->id) &&
             (is_full || !brokers_has_stepped_back(state->brokers, node->id))) {
             liveness->is_transferring = true;
             liveness->transfer =

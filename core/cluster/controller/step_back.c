@@ -119,7 +119,10 @@ static bool step_back_has_work(const struct controller *controller)
 
     return controller->liveness != NULL && !controller->is_stopping &&
            state->schema_version >= STATE_SCHEMA_OF_DISK_FAULTS &&
-           state->brokers != NULL && state->brokers->count > 1;
+           state->brokers != NULL &&
+           (state->brokers->count > 1 ||
+            brokers_has_stepped_back(state->brokers,
+                                     controller->options.node_id));
 }
 
 static bool step_back_run(struct controller_task *task)

@@ -58,7 +58,7 @@ static bool step_back_core_has(const struct step_back_core *core,
                                const struct step_back_report *others,
                                int32_t count)
 {
-    bool goes_on = core->report.fault == fault;
+    bool goes_on = core->report.fault == fault && count > 0;
     int64_t wait_ms =
         sum->waits_ms[(goes_on ? STEP_BACK_STILL_SLOW_S : STEP_BACK_SLOW_S) -
                       1];

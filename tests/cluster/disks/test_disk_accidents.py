@@ -195,6 +195,19 @@ def test_a_broker_that_has_stepped_back_can_leave(new_cluster):
     assert values_of(cluster) == values
 
 
+def test_the_only_healthy_broker_can_leave(new_cluster):
+    cluster = new_cluster(2)
+    disks = start_with_disks(cluster)
+    place(cluster, "t", [1, 2])
+    values = write_until_slow(cluster, disks, 2)
+    cluster[2].cli("cluster", "leave", 1, "--yes", "--force", "--data",
+                   cluster[2].data)
+    until("it has ended", lambda: not cluster[1].alive())
+    assert said(cluster[2]).count("is the controller") < 10
+    wait_stepped_back(cluster[2], {})
+    assert values_of(cluster) == values
+
+
 def test_two_disks_fill_and_the_first_is_freed(new_cluster):
     cluster = new_cluster(3)
     volumes = {node.id: MadeUp(node.disk) for node in cluster}
