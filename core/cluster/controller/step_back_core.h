@@ -17,7 +17,7 @@ enum { STEP_BACK_SECONDS = 20 };
 
 /* What the disk did in one second. */
 struct step_back_second {
-    int64_t wait_ms;    /* that a write met; 0: there was none */
+    int64_t wait_ms;    /* see disk_meter_wait_ms(); 0: no sync */
     bool was_probed;    /* a probe has ended or hangs */
     bool had_slow_call; /* other than a probe's */
     bool had_error;
@@ -30,7 +30,7 @@ struct step_back_report {
     bool is_sound;           /* its disk has room, and gives no errors */
     bool asks_for_probes;
     bool knows_wait; /* it has made enough probes */
-    int64_t wait_ms; /* in its second worst second */
+    int64_t wait_ms; /* the second longest of the last 20 seconds */
 };
 
 struct step_back_core {
@@ -39,7 +39,7 @@ struct step_back_core {
     struct step_back_second seconds[STEP_BACK_SECONDS]; /* private from here */
     int64_t now_s;
     int64_t faulty_s;    /* when it last had the fault */
-    int64_t probation_s; /* so long it must be free of it; 0: never had one */
+    int64_t probation_s; /* from then to its return; 0: no fault yet */
 };
 
 /* Call it once a second, and then send core->report.

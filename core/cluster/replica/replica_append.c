@@ -286,9 +286,8 @@ static void replica_append_write(struct replica_append *append)
     log_append(replica->log, &append->log_append);
 }
 
-#define MIRRORED_STEP_BYTES                                                    \
-    (UINT32_C(1) << 20) /* about that of log_mirror()                          \
-                         */
+/* About one step of log_mirror(). */
+#define MIRRORED_STEP_BYTES (UINT32_C(1) << 20)
 
 /* Writes a slice of a mirror's batches. Other work of the loop runs between the
  * slices, so each one is checked anew. The log is pinned meanwhile. */

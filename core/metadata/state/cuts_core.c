@@ -124,7 +124,7 @@ static void cuts_check(struct cuts_search *search, struct cut_position it,
         it.transaction = arena_str(search->arena, it.transaction);
         *ARRAY_PUSH_LEAN(search->arena, search->found.items,
                          search->found.count) = it;
-    } else if (it.reader == CUT_GROUP && epoch == -1 &&
+    } else if (it.reader == CUT_GROUP && epoch == -1 && cut->fork < INT64_MAX &&
                cuts_has_members(search->state, it.place.group_id)) {
         *ARRAY_PUSH_LEAN(search->arena, search->found.unsure,
                          search->found.unsure_count) = it.place;

@@ -528,8 +528,7 @@ static enum err redo_place(struct redo *redo, struct redo_log *log,
     return ERR_NONE;
 }
 
-/* A disk error in one folder does not keep the other logs from their appends.
- */
+/* A disk error in one folder does not stop the replay of the other logs. */
 static enum err redo_append(struct redo *redo, struct redo_log *log,
                             const struct wal_record *record, struct why *why)
 {
@@ -637,8 +636,7 @@ static enum err redo_sync_logs(struct redo *redo, struct why *why)
     return err ? err : redo_sync_volume(redo, why);
 }
 
-/* Frees the space of the appends that were written so far, oldest file first.
- */
+/* Frees the space of the appends that are written, oldest file first. */
 static enum err redo_make_room(struct redo *redo, struct why *why)
 {
     enum err err = redo_sync_logs(redo, why);

@@ -198,11 +198,13 @@ static void health_add_stepped_back(struct health *h,
                                     const struct broker *broker)
 {
     static const char *const remedies[BROKER_FAULTS] = {
-        [BROKER_FAULT_SLOW] = "its disk has been as quick as the others for "
-                              "half a minute; `iostat -x 1` shows its load",
+        [BROKER_FAULT_SLOW] =
+            "its disk has been as quick as the others for "
+            "up to three minutes; `iostat -x 1` shows its load",
         [BROKER_FAULT_FULL] = "its disk has room",
-        [BROKER_FAULT_FAILING] = "no read has failed for half a minute; its "
-                                 "log and `dmesg` name the errors"};
+        [BROKER_FAULT_FAILING] =
+            "no read has failed for up to three minutes; its "
+            "log and `dmesg` name the errors"};
 
     health_add(h,
                arena_printf(h->arena,
