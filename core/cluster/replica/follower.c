@@ -321,7 +321,7 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         if (err) {
             copy->got_damage = err == ERR_CORRUPT;
             if (err == ERR_FULL) {
-                replica_advance(replica); /* the same */
+                replica_advance(replica); /* a higher start may free space */
             }
             follower_fail(copy, err);
             return false;

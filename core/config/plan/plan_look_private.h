@@ -124,6 +124,24 @@ void plan_look_at_history(struct plan_look *look, struct plan_item *items,
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
+/* The answers of a partition's replicas to live.space. */
+struct look_space {
+    int64_t freed_bytes; /* these two are sums */
+    int64_t held_bytes;
+    int64_t held_end; /* the highest */
+    int64_t log_end;  /* the leader's, with uncommitted records; 0: unknown */
+};
+/* plan_space.c: the effect of a trim. keep and the result have an element for
+ * each partition. */
+struct look_space *plan_space_ask(const struct plan_look *look,
+                                  const struct topic *topic,
+                                  const int64_t *keep, struct arena *arena);
+/* Sets the bytes of a loss. Retention deletes the records below at_once_ends
+ * at once; those below `ends` are beyond the new limits. 0: there are none. */
+void plan_space_count(const struct plan_look *look,
+                      const struct look_topic *used,
+                      const int64_t *at_once_ends, const int64_t *ends,
+                      struct plan_loss *loss, struct arena *arena);
 /* Sorts the parts of a loss, and adds them up. */
 void plan_loss_sum(struct plan_loss *all, struct arena *arena);
 

@@ -38,6 +38,8 @@ struct loss_job {
     int64_t from;
     int64_t to;
     int64_t at_once_end; /* retention deletes those below at once */
+    int64_t log_end;     /* above log->end, if records cannot be committed */
+    int64_t expired_end; /* of those beyond the new limits; 0: there are none */
     int64_t oldest_ms;   /* older records are beyond the new retention.ms */
     /* Only records of these times newly displace older ones of their key. */
     int64_t displaces_from_ms;
@@ -157,6 +159,9 @@ static int64_t loss_retain(const struct loss_job *job,
     uint32_t gone;
 
     limits.start_offset = job->log->start;
+    if (job->log_end > job->log->end) {
+        limits.safe_end = job->log->end;
+    }
     gone = retain_count(segments->items, segments->count, &limits, now_ms,
                         &next_ms);
     return gone == 0
@@ -216,37 +221,6 @@ static void loss_find_oversized(struct loss_job *job,
     }
 }
 
-/* Retention frees whole segments; the others stay until a trim or later. */
-static void loss_count_bytes(struct loss_job *job, const struct topic *topic,
-                             const struct peek_segments *segments)
-{
-    int64_t replicas = topic->partitions[job->partition].replicas_count;
-    struct plan_loss *loss = job->loss;
-    int64_t held = 0;
-    int64_t held_end = 0;
-
-    for (uint32_t i = 0; i < segments->count; i++) {
-        int64_t bytes = (int64_t)segments->items[i].bytes * replicas;
-        int64_t end = segments->items[i].end_offset;
-
-        if (end <= job->from || job->to == job->from) {
-            continue;
-        }
-        if (end <= job->at_once_end) {
-            loss->freed_bytes += bytes;
-        } else if (segments->bases[i] < job->to) {
-            held += bytes;
-            held_end = end;
-        }
-    }
-    loss->held_bytes += held;
-    if (held > loss->most_held.bytes) {
-        loss->most_held.bytes = held;
-        loss->most_held.end = held_end;
-        loss->most_held.partition = job->partition;
-    }
-}
-
 static void loss_find_expired(struct loss_job *job,
                               const struct look_topic *used, int64_t now_ms)
 {
@@ -255,8 +229,9 @@ static void loss_find_expired(struct loss_job *job,
     bool is_shorter = loss_is_lower(old.retention_ms, new.retention_ms);
     struct peek_segments segments;
 
-    if (peek_list_segments(job->segments_disk, job->peek.folder, job->log->end,
-                           &job->arena, &segments, NULL) != ERR_NONE) {
+    if (peek_list_segments(job->segments_disk, job->peek.folder,
+                           MAX(job->log->end, job->log_end), &job->arena,
+                           &segments, NULL) != ERR_NONE) {
         job->loss->unknown_partitions++;
         return;
     }
@@ -278,7 +253,7 @@ static void loss_find_expired(struct loss_job *job,
         job->to = MAX(job->to, MIN(kept, job->log->end));
         loss_find_oversized(job, &segments, (uint64_t) new.retention_bytes);
     }
-    loss_count_bytes(job, used->topic, &segments);
+    job->expired_end = job->to > job->from ? job->to : 0;
     loss_leave_out_gaps(job, used->topic);
     if (is_shorter && job->to < job->log->end) {
         loss_find_disordered(job);
@@ -490,6 +465,23 @@ static void loss_attach(struct plan_item *item, struct plan_loss *loss,
     *ARRAY_PUSH_LEAN(arena, item->loss->parts, item->loss->parts_count) = *loss;
 }
 
+/* Uncommitted records keep their segment from retention. That lasts only while
+ * replicas are out of sync, so other topics need no request. */
+static const struct look_space *loss_ask_log_ends(const struct plan_look *look,
+                                                  const struct look_topic *used,
+                                                  const int64_t *zeros,
+                                                  struct arena *arena)
+{
+    for (int32_t i = 0; i < used->topic->partitions_count; i++) {
+        const struct topic_partition *p = &used->topic->partitions[i];
+
+        if (p->isr_count == 1 && p->replicas_count > 1) {
+            return plan_space_ask(look, used->topic, zeros, arena);
+        }
+    }
+    return NULL;
+}
+
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena)
@@ -497,11 +489,16 @@ void plan_loss_count(const struct plan_look *look,
     struct plan_loss *loss = loss_new(used, arena);
     int32_t count = used->topic->partitions_count;
     int64_t shares = (int64_t)topics * count;
+    int64_t *at_once_ends = arena_array(arena, (size_t)count, sizeof(int64_t));
+    int64_t *ends = arena_array(arena, (size_t)count, sizeof(int64_t));
+    const struct look_space *logs = loss_ask_log_ends(look, used, ends, arena);
+    bool has_expired = false;
 
     for (int32_t i = 0; i < count; i++) {
         struct loss_job job = {
             .log = &used->partitions[i],
             .partition = i,
+            .log_end = logs == NULL ? 0 : logs[i].log_end,
             .segments_disk = shares > LOSS_LEADER_PARTITIONS_MAX
                                  ? used->partitions[i].nearest
                                  : used->partitions[i].disk,
@@ -517,6 +514,12 @@ void plan_loss_count(const struct plan_look *look,
         } else if (job.log->start < job.log->end) {
             loss_add_partition(look, used, i, &job);
         }
+        at_once_ends[i] = job.at_once_end;
+        ends[i] = job.expired_end;
+        has_expired |= job.expired_end > 0;
+    }
+    if (has_expired) {
+        plan_space_count(look, used, at_once_ends, ends, loss, arena);
     }
     loss->may_be_more |= loss->unknown_partitions > 0;
     qsort(loss->groups, loss->groups_count, sizeof(*loss->groups),

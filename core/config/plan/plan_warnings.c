@@ -219,6 +219,16 @@ static const char *warnings_space_text(const struct plan_loss *loss,
                    ? ""
                    : arena_printf(arena, "; this frees %s", freed).ptr;
     }
+    if (loss->most_held.bytes == 0) {
+        return arena_printf(
+                   arena,
+                   "; this frees %s now, and %s stay in files that also have "
+                   "uncommitted records: `tidemark topic trim %s --before end "
+                   "--dry-run` says how to free them",
+                   freed, units_size_about(arena, loss->held_bytes),
+                   loss->topic.ptr)
+            .ptr;
+    }
     return arena_printf(
                arena,
                "; this frees %s now, and %s stay in files that also have newer "

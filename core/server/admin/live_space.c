@@ -27,12 +27,22 @@ static bool live_space_row(struct admin_call *call)
         replicas_find(call->options->replicas, job->topic->id, job->partition);
     if (replica != NULL) {
         struct log_space space = log_space_after(replica_log(replica), offset);
+        int64_t committed = replica_high_watermark(replica);
+        struct log_space most =
+            log_space_after(replica_log(replica), committed);
 
         ADMIN_ROW(call, JSON_NUMBER("partition", job->partition),
                   JSON_NUMBER("bytes", space.bytes),
                   JSON_NUMBER("freed_bytes", space.freed_bytes),
                   JSON_NUMBER("held_bytes", space.held_bytes),
-                  JSON_NUMBER("held_end", space.held_end));
+                  JSON_NUMBER("held_end", space.held_end),
+                  JSON_IF(replica_leads(replica),
+                          JSON_NUMBER("high_watermark", committed),
+                          JSON_NUMBER("log_end", space.end),
+                          JSON_NUMBER("uncommitted_bytes",
+                                      most.end > committed
+                                          ? most.bytes - most.freed_bytes
+                                          : 0)));
     }
     job->partition++;
     return true;

@@ -30,8 +30,10 @@
 
 enum {
     LOG_PARTS_MAX = 256,
-    /* Appended before the disk is asked again; a larger batch asks alone. */
+    /* A loop appends so much before it asks the disk again, and only a share of
+     * the room: other loops write too. A larger batch asks alone. */
     LOG_ROOM_BYTES = 16 << 20,
+    LOG_ROOM_SHARES = 16,
     LOG_ROOM_MS = 1000,
 };
 
@@ -112,18 +114,20 @@ static void log_tell_full(struct log *log)
           (unsigned long long)log->config.reserve_bytes >> 10);
 }
 
-/* Asks the disk how much the log may append before it has to ask again. */
+/* Asks the disk how much the logs of this loop may append before they have to
+ * ask again. */
 static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
 {
     struct env *env = log->env;
     int64_t wanted = MAX((int64_t)bytes, (int64_t)LOG_ROOM_BYTES);
     uint64_t left = disk_free_bytes(env->disk, log->folder);
+    int64_t room =
+        (int64_t)MIN(left, (uint64_t)INT64_MAX) - log->config.reserve_bytes;
+    int64_t share = MIN(room / LOG_ROOM_SHARES, wanted);
 
-    env->free_bytes = (int64_t)MIN(left, (uint64_t)INT64_MAX);
+    env->free_bytes = MIN(MAX(share, (int64_t)bytes), room);
     env->free_until_ms = now_ms + LOG_ROOM_MS;
-    log->room_bytes = MIN(env->free_bytes - log->config.reserve_bytes, wanted);
-    log->room_until_ms = env->free_until_ms;
-    if (log->room_bytes == wanted &&
+    if (room >= wanted &&
         atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
         !volume_lacks_inodes(log->folder) &&
         atomic_exchange(&log_volume_is_full, false)) {
@@ -132,9 +136,8 @@ static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
     }
 }
 
-/* Whether a client's batch may be taken. A log keeps the rest of its room while
- * other logs find enough space, so many slow logs ask only once a second. */
-static bool log_has_room(struct log *log, uint32_t bytes)
+/* Whether so many bytes may be appended. If so, it counts them. */
+static bool log_take_room(struct log *log, uint32_t bytes)
 {
     struct env *env = log->env;
     int64_t now_ms = env_now_ms(env);
@@ -142,14 +145,14 @@ static bool log_has_room(struct log *log, uint32_t bytes)
     if (log->config.reserve_bytes == 0) {
         return true;
     }
-    if (now_ms >= log->room_until_ms &&
-        env->free_bytes - log->config.reserve_bytes >= LOG_ROOM_BYTES) {
-        log->room_until_ms = env->free_until_ms;
-    }
-    if (log->room_bytes < (int64_t)bytes || now_ms >= log->room_until_ms) {
+    if (env->free_bytes < (int64_t)bytes || now_ms >= env->free_until_ms) {
         log_measure_room(log, bytes, now_ms);
     }
-    return log->room_bytes >= (int64_t)bytes;
+    if (env->free_bytes < (int64_t)bytes) {
+        return false;
+    }
+    env->free_bytes -= bytes;
+    return true;
 }
 
 /* Whether the log has room. Whoever it has none for comes again, with this
@@ -161,7 +164,7 @@ static enum err log_append_fits(struct log *log, struct log_append *append,
 
     if (append->bytes > (uint64_t)log->config.segment_bytes) {
         err = ERR_RECORD_LIST_TOO_LARGE;
-    } else if (append->from_client && !log_has_room(log, append->bytes)) {
+    } else if (append->from_client && !log_take_room(log, append->bytes)) {
         err = ERR_FULL;
         log_tell_full(log);
     }
@@ -235,7 +238,6 @@ void log_append(struct log *log, struct log_append *append)
         log_answer(log, append, err);
     } else {
         log_place(log, append, &batch);
-        log->room_bytes -= append->bytes;
         list_push(&log->queue, &append->node);
     }
     log->task.may_wait = append->from_client;
@@ -585,11 +587,10 @@ enum err log_append_now(struct log *log, struct log_append *appends, int count)
     for (int i = 0; i < count; i++) {
         bytes += appends[i].bytes;
     }
-    if (!log_has_room(log, bytes)) {
+    if (!log_take_room(log, bytes)) {
         log_tell_full(log);
         return ERR_FULL;
     }
-    log->room_bytes -= bytes;
     for (int i = 0; i < count; i++) {
         struct batch_header batch;
 

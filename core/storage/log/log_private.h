@@ -164,9 +164,7 @@ struct log {
     struct env_task task;
     struct env_timer flush_timer; /* async: flush_ms */
     int64_t unflushed_records;    /* async: flush_messages */
-    int64_t room_bytes;           /* may be appended before the disk is asked */
-    int64_t room_until_ms;
-    int64_t state_saved_ms; /* of producer-state, and how large it was */
+    int64_t state_saved_ms;       /* of producer-state, and how large it was */
     size_t state_bytes;
     struct view_mark state_mark; /* the synced end at that time */
     /* Old segments wait for a sync that stores their producers' state. */

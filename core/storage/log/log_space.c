@@ -13,13 +13,13 @@ enum { LOG_SPACE_SHORT_BYTES = 128 << 20 };
 struct log_space log_space_after(struct log *log, int64_t offset)
 {
     const struct view_list *list = view_list(&log->view);
-    struct log_space space = {0};
+    struct log_space space = {.end = atomic_load(&log->view.end)};
 
     offset = MAX(offset, atomic_load(&log->view.start));
     for (uint32_t i = 0; list != NULL && i < list->count; i++) {
         int64_t bytes = (int64_t)segment_bytes(list->segments[i]);
-        int64_t end = i + 1 < list->count ? list->segments[i + 1]->base
-                                          : atomic_load(&log->view.end);
+        int64_t end =
+            i + 1 < list->count ? list->segments[i + 1]->base : space.end;
 
         space.bytes += bytes;
         if (end <= offset) {

@@ -13,6 +13,7 @@ struct log_space {
     int64_t freed_bytes; /* of those that have only deleted records */
     int64_t held_bytes;  /* of the one that has deleted and remaining records */
     int64_t held_end;    /* a trim to this offset frees it; 0: there is none */
+    int64_t end;         /* of the log, with its uncommitted records */
 };
 
 /* Any loop, within one turn. The effect of a trim to this offset. */

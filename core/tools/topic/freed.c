@@ -27,6 +27,10 @@ static void freed_take(void *arg, const struct jsontree *row, struct str text)
     sum->bytes += jsontree_number(row, "freed_bytes");
     sum->held_bytes += jsontree_number(row, "held_bytes");
     sum->held_end = MAX(sum->held_end, jsontree_number(row, "held_end"));
+    sum->committed =
+        MAX(sum->committed, jsontree_number(row, "high_watermark"));
+    sum->uncommitted_bytes +=
+        MAX(jsontree_number(row, "uncommitted_bytes"), INT64_C(0));
 }
 
 static void freed_ask(struct cli *cli, struct str topic,
@@ -68,6 +72,11 @@ struct freed *freed_by_trim(struct cli *cli, struct str topic, int32_t first,
     freed_ask(cli, topic, JSON_ARRAY("keep", JSON_SPLICE(memtext_get(&text))),
               &answer);
     memtext_free(&text);
+    for (int32_t i = 0; i < count; i++) {
+        if (answer.items[i].held_end > answer.items[i].committed) {
+            answer.items[i].held_end = 0;
+        }
+    }
     return answer.items;
 }
 

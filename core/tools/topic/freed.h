@@ -11,7 +11,9 @@ struct freed {
     int64_t stored_bytes;
     int64_t bytes;
     int64_t held_bytes;
-    int64_t held_end; /* the highest */
+    int64_t held_end;          /* the highest; 0 if a trim would refuse it */
+    int64_t committed;         /* the leader's high watermark */
+    int64_t uncommitted_bytes; /* of the leader's files with records above it */
 };
 
 /* For the deletion of a whole topic. */

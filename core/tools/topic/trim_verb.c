@@ -190,6 +190,43 @@ static void trim_show(struct trim *trim, FILE *out)
     print_table_out(&table, out);
 }
 
+/* A trim never deletes uncommitted records. Followers that get room copy them,
+ * and can be full again; followers without room never commit them. */
+static void trim_explain_uncommitted(struct trim *trim)
+{
+    int64_t bytes = 0;
+    bool lacks_followers = false;
+
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        const struct metadata_response_partition *p =
+            &trim->topic->partitions[i];
+        const struct freed *freed = &trim->freed[i];
+        bool is_short = p->isr_nodes_count < p->replica_nodes_count;
+
+        if (freed->uncommitted_bytes > 0 &&
+            (is_short || (freed->held_bytes > 0 && freed->held_end == 0))) {
+            bytes += freed->uncommitted_bytes;
+            lacks_followers |= is_short;
+        }
+    }
+    if (bytes == 0) {
+        return;
+    }
+    fprintf(
+        stderr,
+        "note: %s stay on the leaders' disks, in files with records that are "
+        "not committed yet. Trim again when they are",
+        units_size_about(trim->arena, bytes));
+    if (lacks_followers) {
+        fprintf(stderr,
+                ". If the followers have no room to copy them, let the leaders "
+                "commit alone with `tidemark topic alter %s --config "
+                "min.insync.replicas=1`, trim again, and restore that setting",
+                trim->cli.args->operands[0]);
+    }
+    fputc('\n', stderr);
+}
+
 /* Only whole files free space, so this names the trim that would free them. */
 static void trim_advise(struct trim *trim)
 {
@@ -199,15 +236,22 @@ static void trim_advise(struct trim *trim)
     int32_t count = 0;
     int32_t most = 0;
 
-    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
-        held_bytes += freed[i].held_bytes;
-        count += freed[i].held_bytes > 0;
-        most = freed[i].held_bytes > freed[most].held_bytes ? i : most;
-    }
-    if (count == 0 || args_has(trim->cli.args, "json")) {
+    if (args_has(trim->cli.args, "json")) {
         return;
     }
     fflush(stdout);
+    trim_explain_uncommitted(trim);
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        if (freed[i].held_end > 0) {
+            held_bytes += freed[i].held_bytes;
+            if (count++ == 0 || freed[i].held_bytes > freed[most].held_bytes) {
+                most = i;
+            }
+        }
+    }
+    if (count == 0) {
+        return;
+    }
     fprintf(stderr,
             "note: %s stay on disk, in files that also have newer records. "
             "`tidemark topic trim %s --partition %" PRId32 " --before %" PRId64
@@ -301,10 +345,13 @@ static bool trim_agree(struct trim *trim)
 }
 
 #define TRIM_SPACE(freed)                                                      \
-    JSON_IF((freed).is_known, JSON_NUMBER("freed_bytes", (freed).bytes),       \
-            JSON_NUMBER("held_bytes", (freed).held_bytes),                     \
-            JSON_NUMBER_OR_NULL("held_until",                                  \
-                                (freed).held_end > 0 ? (freed).held_end : -1))
+    JSON_IF(                                                                   \
+        (freed).is_known, JSON_NUMBER("freed_bytes", (freed).bytes),           \
+        JSON_NUMBER("held_bytes", (freed).held_bytes),                         \
+        JSON_IF((freed).uncommitted_bytes > 0,                                 \
+                JSON_NUMBER("uncommitted_bytes", (freed).uncommitted_bytes)),  \
+        JSON_NUMBER_OR_NULL("held_until",                                      \
+                            (freed).held_end > 0 ? (freed).held_end : -1))
 
 static void trim_tell(struct trim *trim, int32_t i, int64_t first)
 {

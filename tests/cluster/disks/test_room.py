@@ -1,6 +1,8 @@
 """Moves and mirrors leave the last space of a disk to producers, and each
 remedy of the status works on small volumes."""
 import os
+import re
+import subprocess
 
 import pytest
 
@@ -225,3 +227,86 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
     with cluster.leader("t").connect() as connection:
         until("it takes records", lambda: calls.produce(
             connection, "t", batch([b"x"]))["ErrorCode"] == 0)
+
+
+def wait_writable(cluster, topic, partitions=1):
+    for index in range(partitions):
+        cluster.produce(topic, [b"x"], index)
+
+
+def stored(volume, topic):
+    return sum(path.stat().st_size
+               for path in volume.seen.rglob(f"{topic}-*/*.log"))
+
+
+def test_the_remedy_for_uncommitted_records_that_hold_the_disks(new_cluster):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    create_on(one, "t", [1, 2, 3], **{"retention.ms": "-1"})
+    cluster.produce("t", [b"a", b"b"], timestamp=1000)
+    for n in 2, 3:
+        fill(volumes[n], but=RESERVE - PIECE)
+    with one.connect() as connection:
+        def append(value):
+            part = calls.produce(connection, "t",
+                                 batch([value], timestamp=1000), acks=1)
+            assert part["ErrorCode"] == 0
+            return part["BaseOffset"] + 1
+        until("only the leader is in sync", lambda: append(b"x") and
+              cluster.partition("t")["IsrNodes"] == [1])
+        end = max(append(os.urandom(PIECE)) for _ in range(12))
+    fill(volumes[1], but=RESERVE - PIECE)
+
+    (deletion,) = rows(one, "topic", "delete", "t", "--dry-run")
+    assert deletion["freed_bytes"] == sum(stored(v, "t")
+                                          for v in volumes.values())
+    for config in "retention.ms=1d", "retention.bytes=1":
+        alter = "topic", "alter", "t", "--config", config, "--dry-run"
+        (row,) = rows(one, *alter)
+        assert (row["freed_bytes"], row["held_bytes"]) == (
+            0, deletion["freed_bytes"])
+        assert not re.search(r"--before \d", run(one, *alter).stderr)
+    (row,) = rows(one, "topic", "trim", "t", "--before", 1, "--dry-run")
+    assert (row["held_bytes"], row["held_until"], row["uncommitted_bytes"]) == (
+        deletion["freed_bytes"], None, stored(volumes[1], "t"))
+
+    trim = "topic", "trim", "t", "--before", "end", "--yes"
+    remedy = "topic alter t --config min.insync.replicas=1"
+    for _ in range(2):
+        told = run(one, *trim).stderr
+        assert f"`tidemark {remedy}`" in told and "--before" not in told
+    run(one, *remedy.split())
+    until("all is committed", lambda: rows(
+        one, *trim, "--dry-run")[0]["end_offset"] == end)
+    assert not run(one, *trim).stderr
+    run(one, "topic", "alter", "t", "--config", "min.insync.replicas=2")
+    until("the space is free", lambda: volumes[1].left() > 10 * PIECE,
+          BEFORE_TIMERS)
+    (volumes[2].seen / "filler").unlink()
+    wait_writable(cluster, "t")
+
+
+def test_a_fast_producer_leaves_the_reserve_and_trims_end_it(new_cluster):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    cluster.create("t", 3)
+    for volume in volumes.values():
+        fill(volume, but=RESERVE + 20 * MIB)
+    subprocess.run(
+        ["kcat", "-P", "-b", one.bootstrap, "-t", "t", "-X", "acks=1", "-X",
+         "retries=0", "-X", "message.timeout.ms=5000"],
+        input=(b"x" * 999 + b"\n") * 80_000, capture_output=True, check=False)
+    wait_problem(one, "full")
+    assert min(volume.left() for volume in volumes.values()) > RESERVE - MIB
+
+    def trim_as_told():
+        told = run(one, "topic", "trim", "t", "--before", "end", "--yes",
+                   status=None).stderr
+        if "min.insync.replicas=1" in told:
+            run(one, "topic", "alter", "t", "--config", "min.insync.replicas=1")
+        return not told or told == "there is nothing to delete\n"
+    until("a trim leaves no note", trim_as_told, pause=0.5)
+    run(one, "topic", "alter", "t", "--config", "min.insync.replicas=2")
+    wait_writable(cluster, "t", 3)
+    until("the space is free", lambda: all(
+        volume.left() > 18 * MIB for volume in volumes.values()), BEFORE_TIMERS)

@@ -3,17 +3,28 @@
 #include "config/plan/plan_look_private.h"
 #include "unit/storage/offline/half_swap.h"
 
+static enum err ask_nobody(const struct plan_look *look, struct str request,
+                           void (*row)(void *arg, const struct jsontree *row),
+                           void *arg, struct why *why)
+{
+    return ERR_NOT_FOUND;
+}
+
 /* The records that the topic would lose with these settings. */
 static int64_t count_lost(struct one_log *one, int64_t start,
                           struct topic_settings after)
 {
+    static const struct plan_asker asker = {.ask = ask_nobody};
+    struct topic_partition replicas[4] = {0};
     struct topic topic = {.name = STR_LIT("orders"),
+                          .partitions = replicas,
                           .partitions_count = 4,
                           .settings = {.cleanup_policy = TOPIC_CLEANUP_DELETE,
                                        .retention_ms = -1,
                                        .retention_bytes = -1}};
     struct look_partition partitions[4];
-    struct plan_look look = {.folder = "", .now_ms = HALF_SWAP_RECORDS};
+    struct plan_look look = {
+        .folder = "", .asker = &asker, .now_ms = HALF_SWAP_RECORDS};
     struct plan_item item = {0};
     struct look_topic used = {.topic = &topic,
                               .partitions = partitions,

@@ -202,10 +202,11 @@ function trimSpace(rows) {
   if (rows[0].freed_bytes === undefined) return false;
   /** @param {string} key */
   const sum = (key) => rows.reduce((bytes, row) => bytes + Number(row[key] ?? 0), 0);
-  const [most] = [...rows].sort((a, b) => Number(b.held_bytes ?? 0) - Number(a.held_bytes ?? 0));
+  const [most] = rows.filter((row) => row.held_until).sort((a, b) => Number(b.held_bytes) - Number(a.held_bytes));
   return h("p", `It frees ${format.bytes(sum("freed_bytes"))}.`, sum("held_bytes") > 0 &&
-    ` ${format.bytes(sum("held_bytes"))} stay in files that also have newer records. Offset ${most.held_until} would free` +
-    ` those of partition ${most.partition}.`);
+    ` ${format.bytes(sum("held_bytes"))} stay in files that also have newer records. ` + (most
+      ? `Offset ${most.held_until} would free those of partition ${most.partition}.`
+      : "Those are not committed yet: trim again when they are."));
 }
 
 /** @param {Row[]} rows of a dry run that would delete something @param {HTMLElement[]} warnings */
