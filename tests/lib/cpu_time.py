@@ -5,6 +5,7 @@ all its processes to FILE.
 Unlike time(1), it also counts the brokers that outlive the script that started
 them: it adopts them, and waits for each one that ends.
 """
+import contextlib
 import ctypes
 import os
 import pathlib
@@ -21,6 +22,10 @@ child = os.posix_spawnp(sys.argv[2], sys.argv[2:], os.environ,
 ended = None
 while ended != child:
     ended, status = os.wait()
+# On a busy machine, others may have ended at the same time.
+with contextlib.suppress(ChildProcessError):
+    while os.waitpid(-1, os.WNOHANG)[0]:
+        pass
 used = os.times()
 pathlib.Path(sys.argv[1]).write_text(
     f"{used.children_user + used.children_system:.0f}\n")

@@ -239,6 +239,7 @@ def test_doctor_names_a_standby_that_gets_masked_values(tmp_path, start_broker):
     for name in "names", "orders":
         standby.run("topic", "delete", name, "--yes")
     standby.mirrored("orders", state="copying", lag=0)
+    standby.read("orders", 5)  # that row may be from before the deletion
     assert len(standby.rows(
         "sql", "select 1 from records where topic = 'orders' "
         "and instr(cast(value as blob), cast('a@b.example' as blob))")) == 5
