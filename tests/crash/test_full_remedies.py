@@ -70,16 +70,16 @@ def test_a_trim_names_the_position_that_frees_the_disk(node, volume, but):
     row = json.loads(run(node, *alter, "--json").stdout)
     assert (row["freed_bytes"], row["held_bytes"] // PIECE) == (0, 6)
     trim = "topic", "trim", "t", "--before", "1d"
-    assert advice in run(node, *trim, "--dry-run").stderr
+    assert advice in run(node, *trim, "--dry-run").stdout
     row = json.loads(run(node, *trim, "--dry-run", "--json").stdout)
     assert (row["freed_bytes"], row["held_bytes"] // PIECE,
             row["held_until"]) == (0, 6, 6)
     done = run(node, *trim, "--yes")
-    assert "this frees no disk space" in done.stdout and advice in done.stderr
+    assert "this frees no disk space" in done.stdout and advice in done.stdout
     assert advice in run(node, *trim, "--yes").stderr
 
     done = run(node, *advice.strip("`").split()[1:], "--yes")
-    assert "this frees 5.7 MiB" in done.stdout and not done.stderr
+    assert "this frees 5.7 MiB" in done.stdout and "stay" not in done.stdout
     wait_writable(node)
 
 

@@ -192,7 +192,7 @@ static void trim_show(struct trim *trim, FILE *out)
 
 /* A trim never deletes uncommitted records. Followers that get room copy them,
  * and can be full again; followers without room never commit them. */
-static void trim_explain_uncommitted(struct trim *trim)
+static void trim_explain_uncommitted(struct trim *trim, FILE *out)
 {
     int64_t bytes = 0;
     bool lacks_followers = false;
@@ -212,23 +212,22 @@ static void trim_explain_uncommitted(struct trim *trim)
     if (bytes == 0) {
         return;
     }
-    fprintf(
-        stderr,
-        "note: %s stay on the leaders' disks, in files with records that are "
-        "not committed yet. Trim again when they are",
-        units_size_about(trim->arena, bytes));
+    fprintf(out,
+            "%s stay on the leaders' disks, in files with records that are "
+            "not committed yet. Trim again when they are",
+            units_size_about(trim->arena, bytes));
     if (lacks_followers) {
-        fprintf(stderr,
+        fprintf(out,
                 ". If the followers have no room to copy them, let the leaders "
                 "commit alone with `tidemark topic alter %s --config "
                 "min.insync.replicas=1`, trim again, and restore that setting",
                 trim->cli.args->operands[0]);
     }
-    fputc('\n', stderr);
+    fputc('\n', out);
 }
 
 /* Only whole files free space, so this names the trim that would free them. */
-static void trim_advise(struct trim *trim)
+static void trim_advise(struct trim *trim, FILE *out)
 {
     const struct freed *freed = trim->freed;
     struct arena *arena = trim->arena;
@@ -239,8 +238,7 @@ static void trim_advise(struct trim *trim)
     if (args_has(trim->cli.args, "json")) {
         return;
     }
-    fflush(stdout);
-    trim_explain_uncommitted(trim);
+    trim_explain_uncommitted(trim, out);
     for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
         if (freed[i].held_end > 0) {
             held_bytes += freed[i].held_bytes;
@@ -252,8 +250,8 @@ static void trim_advise(struct trim *trim)
     if (count == 0) {
         return;
     }
-    fprintf(stderr,
-            "note: %s stay on disk, in files that also have newer records. "
+    fprintf(out,
+            "%s stay on disk, in files that also have newer records. "
             "`tidemark topic trim %s --partition %" PRId32 " --before %" PRId64
             "` would delete %s more record%s, and free %s%s\n",
             units_size_about(arena, held_bytes), trim->cli.args->operands[0],
@@ -338,7 +336,7 @@ static bool trim_agree(struct trim *trim)
 
     if (cli_must_ask(&trim->cli)) {
         trim_show(trim, stderr);
-        trim_advise(trim);
+        trim_advise(trim, stderr);
         trim_warn(trim);
     }
     return cli_agree(&trim->cli, "nothing was deleted", question.ptr);
@@ -392,7 +390,7 @@ static void trim_report(struct trim *trim)
         }
     }
     if (has_deleted) {
-        trim_advise(trim);
+        trim_advise(trim, stdout);
     }
 }
 
@@ -401,7 +399,7 @@ static void trim_preview(struct trim *trim)
 {
     if (!args_has(trim->cli.args, "json")) {
         trim_show(trim, stdout);
-        trim_advise(trim);
+        trim_advise(trim, stdout);
         return;
     }
     for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
@@ -497,7 +495,7 @@ static enum err trim_run(struct trim *trim, struct why *why)
     }
     if (!err && trim->records == 0) {
         fputs("there is nothing to delete\n", stderr);
-        trim_advise(trim);
+        trim_advise(trim, stderr);
         return ERR_NONE;
     }
     if (err || !trim_agree(trim)) {

@@ -272,13 +272,12 @@ def test_the_remedy_for_uncommitted_records_that_hold_the_disks(new_cluster):
 
     trim = "topic", "trim", "t", "--before", "end", "--yes"
     remedy = "topic alter t --config min.insync.replicas=1"
-    for _ in range(2):
-        told = run(one, *trim).stderr
+    for told in run(one, *trim).stdout, run(one, *trim).stderr:
         assert f"`tidemark {remedy}`" in told and "--before" not in told
     run(one, *remedy.split())
     until("all is committed", lambda: rows(
         one, *trim, "--dry-run")[0]["end_offset"] == end)
-    assert not run(one, *trim).stderr
+    assert "stay" not in run(one, *trim).stdout
     run(one, "topic", "alter", "t", "--config", "min.insync.replicas=2")
     until("the space is free", lambda: volumes[1].left() > 10 * PIECE,
           BEFORE_TIMERS)
@@ -300,12 +299,13 @@ def test_a_fast_producer_leaves_the_reserve_and_trims_end_it(new_cluster):
     assert min(volume.left() for volume in volumes.values()) > RESERVE - MIB
 
     def trim_as_told():
-        told = run(one, "topic", "trim", "t", "--before", "end", "--yes",
-                   status=None).stderr
+        done = run(one, "topic", "trim", "t", "--before", "end", "--yes",
+                   status=None)
+        told = done.stdout + done.stderr
         if "min.insync.replicas=1" in told:
             run(one, "topic", "alter", "t", "--config", "min.insync.replicas=1")
-        return not told or told == "there is nothing to delete\n"
-    until("a trim leaves no note", trim_as_told, pause=0.5)
+        return done.returncode == 0 and "stay" not in told
+    until("no bytes stay", trim_as_told, pause=0.5)
     run(one, "topic", "alter", "t", "--config", "min.insync.replicas=2")
     wait_writable(cluster, "t", 3)
     until("the space is free", lambda: all(
