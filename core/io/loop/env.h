@@ -123,8 +123,8 @@ struct env {
     const struct env_ops *ops;
     struct env_clocks *clocks; /* shared by all loops; NULL: there are none */
     struct disk *disk;
-    /* The disk's free space as a log of this env last read it, and until when
-     * other logs may rely on that. */
+    /* The bytes that the logs of this env may append, and until when, before
+     * one of them asks the disk again. */
     int64_t free_bytes;
     int64_t free_until_ms;
 };
