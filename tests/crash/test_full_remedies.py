@@ -48,6 +48,8 @@ def write_six_days(node):
 
 
 def fill_up(node, volume, but):
+    # A plan reads meta.db, which may lag behind and then find no space.
+    run(node, "sql", "select count(*) from topics")
     fill(volume, but)
     until(lambda: produce(node, "other") == NOT_LEADER, pause=0.1)
 
@@ -92,7 +94,8 @@ def test_a_remedy_frees_what_it_says(node, volume, words, but):
     fill_up(node, volume, but)
     for more in ["--dry-run"], []:
         done = run(node, "topic", *words.split(), *more, "--json")
-        assert json.loads(done.stdout)["freed_bytes"] // PIECE == 6
+        assert json.loads(done.stdout).get("freed_bytes", 0) // PIECE == 6, (
+            done.stderr)
     wait_writable(node)
 
 

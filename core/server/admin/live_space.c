@@ -63,7 +63,10 @@ static void live_space_begin(struct admin_call *call,
 
 void live_space(struct admin_call *call)
 {
-    if (admin_require_topic(call, ACL_DESCRIBE)) {
+    /* A plan needs only the right to alter the cluster. */
+    if ((admin_text(call, "topic").len > 0 &&
+         admin_allows(call, access_to_cluster(ACL_ALTER))) ||
+        admin_require_topic(call, ACL_DESCRIBE)) {
         live_find_topics(call, false, live_space_begin);
     }
 }

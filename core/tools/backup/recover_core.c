@@ -565,6 +565,9 @@ static void rewrite_offsets(struct rewrite *r)
         }
     }
     report->lowered = cuts_find(r->state, cuts, count, r->arena);
+    if (r->input->is_restore) { /* groups return as the backup has them */
+        report->lowered.unsure_count = 0;
+    }
     cuts_apply(&step, report->lowered, STR_LIT("recover"), r->input->now_ms);
     state_result_fini(&result);
     if (r->input->is_restore) {

@@ -389,7 +389,7 @@ static void trim_report(struct trim *trim)
             has_deleted = true;
         }
     }
-    if (has_deleted) {
+    if (has_deleted && !cli_must_ask(&trim->cli)) { /* the prompt has said it */
         trim_advise(trim, stdout);
     }
 }
