@@ -97,9 +97,13 @@ static void replica_trim_stored(struct work *work)
         /* A journal is trimmed all the time, and must not roll for that. */
         if (!topic_name_is_lanes(str_of(replica->topic_name))) {
             log_space_note_trim(replica->log, trim->offset);
-            replica_continue_retention(replica, TRIM_RETRY_MS);
         }
         trim->err = log_raise_start(replica->log, trim->offset, &trim->why);
+        /* A roll needs space, and an unsynced segment cannot go yet. */
+        if (log_space_is_wanted(replica->log) &&
+            log_space_after(replica->log, 0).freed_bytes > 0) {
+            replica_continue_retention(replica, TRIM_RETRY_MS);
+        }
         replica_tell(replica); /* the last stable offset may have risen */
     }
     /* Of a log that closes, the start is on disk and not in memory. */

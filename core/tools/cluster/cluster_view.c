@@ -91,7 +91,9 @@ enum err cluster_view_read(struct cluster_view *view, struct why *why)
         ask(view->folder, quorum, NULL, NULL, &unused) == ERR_TIMEOUT;
     enum err err = is_stalled ? why_set(why, ERR_TIMEOUT, "%s", unused.text)
                               : ask_sync(view->folder, why);
-    bool waits_for_disk = err == ERR_TIMEOUT && !is_stalled;
+    /* The broker answers, but its meta.db is behind: slow, full or locked. */
+    bool waits_for_disk =
+        (err == ERR_TIMEOUT || err == ERR_INVALID) && !is_stalled;
     enum err next = ERR_NONE;
 
     cluster_view_close(view);

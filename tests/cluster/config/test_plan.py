@@ -38,9 +38,10 @@ def test_a_file_of_topics_is_planned_against_all_brokers(cluster, tmp_path):
         TOPICS % (3, "config = { ['retention.ms'] = '1h' },"
                      "partitioner = inline 'return function() return 0 end'")
         + "limits = { groups = 7 }", 2)
+    assert retention["deletes"].pop("freed_bytes") > 0
     assert retention["deletes"] == {
-        "records": 30, "at_once": 30, "exact": True, "topic": "spread",
-        "unread": [{"group": "g", "records": 26}]}
+        "held_bytes": 0, "records": 30, "at_once": 30, "exact": True,
+        "topic": "spread", "unread": [{"group": "g", "records": 26}]}
     assert (keys["keys"], keys["keys_moved"]) == (30, 20)
     assert (setting["name"], setting["brokers"]) == ("limits.groups", [1, 2, 3])
 

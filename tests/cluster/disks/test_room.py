@@ -1,7 +1,9 @@
 """Moves and mirrors leave the last space of a disk to producers, and each
 remedy of the status works on small volumes."""
+import contextlib
 import os
 import re
+import sqlite3
 import subprocess
 
 import pytest
@@ -215,6 +217,8 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
     cluster.create("t", **{"retention.ms": "-1"})
     for _ in range(12):
         cluster.produce("t", [os.urandom(PIECE)], timestamp=1000)
+    for node in cluster:
+        status(node)  # a plan reads meta.db, which may lag behind until then
     for volume in volumes.values():
         fill(volume, but)
     wait_problem(one, "full")
@@ -227,6 +231,19 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
     with cluster.leader("t").connect() as connection:
         until("it takes records", lambda: calls.produce(
             connection, "t", batch([b"x"]))["ErrorCode"] == 0)
+
+
+def test_a_disk_that_is_too_full_for_meta_db_is_named(new_cluster):
+    cluster = new_cluster()
+    volume, one = start(cluster)[1], cluster[1]
+    with contextlib.closing(sqlite3.connect(one.data / "meta.db")) as db:
+        db.execute("begin immediate")  # so the topic's rows are still to come
+        cluster.create("t", 50, node=cluster[2])
+        cluster.produce("t", [os.urandom(PIECE)])
+        fill(volume, 0)
+    one.wait_says("database or disk is full")
+    wait_problem(one, "full")
+    assert "does not answer" not in str(status(one)["problem"])
 
 
 def wait_writable(cluster, topic, partitions=1):
