@@ -90,9 +90,12 @@ static void label(uint8_t *bytes, size_t count, struct arena *arena)
 /* No request removes a member that answers, or changes another node. */
 static void hello(struct str bytes, struct arena *arena)
 {
-    static const struct quorum_member members[] = {
-        {.id = 1, .address = "a", .votes = true, .stored = 9},
-        {.id = 2, .address = "b", .silent_ms = FORMING_SILENT_MS}};
+    static const struct forming_cluster cluster = {
+        .members = {{.id = 1, .address = "a", .votes = true, .stored = 9},
+                    {.id = 2, .address = "b", .silent_ms = FORMING_SILENT_MS}},
+        .count = 2,
+        .peers_count = 3,
+        .term = 5};
     struct forming_admission step;
     struct member_hello m;
     struct reader r;
@@ -100,7 +103,7 @@ static void hello(struct str bytes, struct arena *arena)
     reader_init(&r, bytes.ptr, bytes.len);
     member_hello_decode(&r, arena, 0, &m);
     if (reader_finish(&r) == ERR_NONE) {
-        step = forming_admit(members, 2, 5, &m);
+        step = forming_admit(&cluster, &m);
         must(step.id != 1 || step.kind != QUORUM_REMOVE);
         must(step.id == 0 ||
              quorum_node_id(step.id) == quorum_node_id((uint64_t)m.id));
