@@ -724,6 +724,31 @@ enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
 
 enum { DAMAGED_BATCH_BYTES_MAX = 100 << 20 };
 
+/* log_find_batch() for a caller that cannot try again later. If the disk fails
+ * it, the segment's bad sectors are listed as damage first. */
+static enum err log_rebuild_find(struct log *log, uint32_t at, int64_t offset,
+                                 struct segment_spot *spot)
+{
+    struct segment *segment = log->segments[at];
+    enum err err = log_find_batch(log, at, offset, spot);
+    struct lazy_handle *handle = NULL;
+    int64_t low = segment->base;
+    struct scan_batch batch;
+    struct scan scan;
+
+    if (err != ERR_DISK || segment_take(segment, &handle, NULL)) {
+        return err;
+    }
+    log_scan_init(log, &scan, handle, 0, segment_bytes(segment));
+    scan.forgives_below = scan.end;
+    while (!log_scan_next(log, segment, &scan, &low, log_segment_end(log, at),
+                          &batch, NULL)) {
+    }
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return log_find_batch(log, at, offset, spot);
+}
+
 /* The first good batch with an epoch that ends at offset or above. A repair
  * fills gaps with batches that have none, if the list is lost.
  * Errors: ERR_NOT_FOUND, ERR_LIMIT, ERR_DISK. */
@@ -737,9 +762,9 @@ static enum err log_rebuild_batch_at(struct log *log, int64_t offset,
         at--;
     }
     for (; err == ERR_NOT_FOUND && at < log->segment_count; at++) {
-        err = log_find_batch(log, at, offset, spot);
+        err = log_rebuild_find(log, at, offset, spot);
         while (!err && spot->leader_epoch == -1) {
-            err = log_find_batch(log, at, spot->last_offset + 1, spot);
+            err = log_rebuild_find(log, at, spot->last_offset + 1, spot);
         }
         err = err == ERR_DAMAGED ? ERR_NOT_FOUND : err;
     }

@@ -657,6 +657,12 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
                                     log->end_offset > log_start_offset(log))) {
         err = log_rebuild_epochs(&r->b, &r->folder.doubted, &end);
     }
+    if (err) {
+        return why_set(why, err,
+                       "could not read the leader epochs from the segments in "
+                       "\"%s\": %s",
+                       log->folder, err_text(err));
+    }
     if (!err && has_copies && end > log->guessed_end) {
         log->guessed_end = end;
         err = small_files_save_guessed(log->env->disk, log->folder, end, why);

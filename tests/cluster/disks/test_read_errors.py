@@ -91,6 +91,18 @@ def test_an_error_that_passes_loses_nothing(new_cluster, segment):
     assert cluster.read("t") == [*ALL, (COUNT, b"new")]
 
 
+def test_a_start_rebuilds_lost_epochs_past_a_bad_sector(new_cluster):
+    cluster, disk = start(new_cluster, (1, 2, 3))
+    cluster[1].stop()
+    (cluster[1].data / "log/t-0/leader-epoch-checkpoint").unlink()
+    disk.fail_reads(segment_files(cluster[1], "t")[0], 0, 4096)
+    cluster[1].spawn(**disk.env)
+    assert cluster[1].serves(), cluster[1].told()
+    wait_whole(cluster, "t")
+    until("it leads again", lambda: cluster.leader("t").id == 1)
+    assert cluster.read("t") == ALL
+
+
 @pytest.mark.parametrize("suffix", ["index", "timeindex"])
 def test_an_unreadable_index_is_rebuilt(new_cluster, suffix):
     cluster, disk = start(new_cluster, (1,))
