@@ -4,7 +4,8 @@
 
 #include "base/trace.h"
 
-enum { ADMIT_DIVERGED_MS = 5000 }; /* such a node asks ten times a second */
+/* Such a node asks ten times a second. */
+enum { ADMIT_DIVERGED_MS = 5000, ADMIT_REPLACING_MS = 5000 };
 
 static void admit_tell_pair(const struct membership *m)
 {
@@ -54,6 +55,10 @@ void membership_admit_change(struct membership *m, enum quorum_change_kind kind,
     }
     m->is_changing = true;
     m->removal_reason = NULL;
+    if (kind == QUORUM_REMOVE) {
+        m->removed_node = quorum_node_id(id);
+        m->removed_ms = env_now_ms(m->env);
+    }
     m->change = (struct quorum_change){.kind = kind,
                                        .id = id,
                                        .address = m->change_address,
@@ -125,6 +130,16 @@ void membership_admit_prune(struct membership *m)
     m->has_new_peers = false;
 }
 
+/* A new node that returns empty is removed, and added again a moment later. */
+static bool admit_is_replacing(const struct membership *m)
+{
+    return m->removed_ms > 0 &&
+           env_now_ms(m->env) - m->removed_ms < ADMIT_REPLACING_MS &&
+           admit_is_new(m, m->removed_node) &&
+           admit_is_listed(m, m->removed_node) &&
+           membership_find(m, m->removed_node).id == 0;
+}
+
 struct membership_growth membership_growth(const struct membership *m)
 {
     struct forming_cluster cluster = admit_cluster(m);
@@ -134,6 +149,7 @@ struct membership_growth membership_growth(const struct membership *m)
     if (!quorum_is_leader(m->quorum)) {
         return (struct membership_growth){0};
     }
+    growth.joining = admit_is_replacing(m);
     for (uint32_t i = 0; i < cluster.count; i++) {
         const struct quorum_member *member = &cluster.members[i];
         int32_t node = quorum_node_id(member->id);

@@ -43,6 +43,8 @@ struct membership {
 
     /* membership_admit.c */
     struct quorum_change change;
+    int32_t removed_node;       /* the last one, ... */
+    int64_t removed_ms;         /* ... and when; 0: there is none */
     const char *removal_reason; /* of that change; NULL: the broker leaves */
     char change_address[MESH_ADDRESS_BYTES];
     bool is_changing;
