@@ -81,8 +81,8 @@ struct str repair_text_remedy(const struct repair_finding *finding,
     if (verdict->state == REPAIR_LOST) {
         return arena_printf(
             arena,
-            "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
-            "put it back and start the broker (for a backup, see \"Lost "
+            "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker "
+            "%d, put it back and start the broker (for a backup, see \"Lost "
             "offsets\" in the page Problems); otherwise run `tidemark cluster "
             "accept-loss %s --partition %d`",
             finding->damage.cause == LOG_DAMAGE_UNREADABLE

@@ -1,8 +1,8 @@
 /* scrub_unreadable.c - verifies the files around a read that has failed.
  *
  * The reader gets a retriable error. The verification then finds out which
- * offsets are damaged, or rebuilds an index. The error may pass, so it is
- * repeated, after ever longer rests, until the damage has gone. */
+ * offsets are damaged, or rebuilds an index. The error may be transient, so the
+ * verification is repeated with a backoff until the damage has gone. */
 #include "cluster/repair/scrub_private.h"
 
 #include "base/mem.h"
@@ -26,7 +26,7 @@ struct unreadable {
     struct scrub *scrub;
     char *path;
     int64_t base;    /* of its segment */
-    int64_t damaged; /* the first such offset of this pass; -1: none */
+    int64_t damaged; /* the first damaged offset of this pass; -1: none */
     int32_t tries;
     int32_t rest_ms;
     bool is_verifying;
@@ -104,7 +104,7 @@ static void unreadable_sliced(struct scrub_slice *slice)
     env_timer_set(file->scrub->env, &file->timer, delay_ms);
 }
 
-/* A read of a file that is known has failed. Returns whether that is news. */
+/* Notes another failed read. Returns false if our own retry has caused it. */
 static bool unreadable_fail_again(struct unreadable *file)
 {
     if (file->timer.fire != unreadable_repeat) {
@@ -150,7 +150,7 @@ static bool unreadable_aim(struct scrub *scrub, const char *in_log,
     return true;
 }
 
-/* What follows the folder in the path; NULL: it lies elsewhere. */
+/* The path relative to the folder; NULL: it lies elsewhere. */
 static const char *unreadable_below(const char *path, const char *folder)
 {
     size_t length = strlen(folder);
