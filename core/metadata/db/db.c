@@ -758,7 +758,7 @@ static void db_postpone(struct db *db)
         env_soon(db->env, &db->soon);
         return;
     }
-    if (db->postponed == ERR_NONE) {
+    if (db->postponed != db->err) {
         trace(TRACE_WARN, "%s; trying again, nothing is lost", db->why.text);
     }
     db->postponed = db->err;

@@ -237,10 +237,16 @@ def test_a_disk_that_is_too_full_for_meta_db_is_named(new_cluster):
     cluster = new_cluster()
     volume, one = start(cluster)[1], cluster[1]
     with contextlib.closing(sqlite3.connect(one.data / "meta.db")) as db:
-        db.execute("begin immediate")  # so the topic's rows are still to come
+        # An empty WAL must grow, and the lock keeps the topic's rows back.
+        until("the WAL is empty", lambda: db.execute(
+            "pragma wal_checkpoint(truncate)").fetchone()[0] == 0)
+        db.execute("begin immediate")
         cluster.create("t", 50, node=cluster[2])
         cluster.produce("t", [os.urandom(PIECE)])
-        fill(volume, 0)
+        one.wait_says("database is locked")
+        with open(volume.seen / "filler", "wb") as file:
+            # So much that nothing which the broker frees makes room.
+            os.posix_fallocate(file.fileno(), 0, BYTES)
     one.wait_says("database or disk is full")
     wait_problem(one, "full")
     assert "does not answer" not in str(status(one)["problem"])
