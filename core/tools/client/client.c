@@ -32,6 +32,7 @@ struct client {
     struct connection_route route;         /* dial NULL: TCP */
     bool has_choice; /* --server or the metadata has named several brokers */
     bool is_impatient;
+    bool is_pinned;
 };
 
 static void client_add(struct client *client, int32_t id, struct str host,
@@ -126,6 +127,11 @@ void client_set_impatient(struct client *client)
     client->is_impatient = true;
 }
 
+void client_set_pinned(struct client *client)
+{
+    client->is_pinned = true;
+}
+
 void client_set_id(struct client *client, struct str id)
 {
     client->id = id;
@@ -179,7 +185,7 @@ const char *client_remedy(enum err err)
 
 void client_try_another(struct client *client)
 {
-    if (!client->has_choice) {
+    if (!client->has_choice || client->is_pinned) {
         return;
     }
     do {

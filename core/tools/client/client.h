@@ -35,6 +35,8 @@ void client_set_credentials(struct client *client,
                             const struct credentials *credentials);
 /* Gives up on any broker that is silent for 8 s, whatever the request. */
 void client_set_impatient(struct client *client);
+/* Makes CLIENT_ANY always mean the first broker, also after its failures. */
+void client_set_pinned(struct client *client);
 /* Replaces the client id "tidemark-cli". id: borrowed. */
 void client_set_id(struct client *client, struct str id);
 

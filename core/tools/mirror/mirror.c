@@ -24,8 +24,13 @@ struct client *mirror_open_source(const struct mirror *mirror)
 
 struct client *mirror_open_local(void)
 {
-    return client_open_route(&(struct connection_route){ask_dial, mem_dupz("")},
-                             STR_LIT("the worker's broker"));
+    struct client *client =
+        client_open_route(&(struct connection_route){ask_dial, mem_dupz("")},
+                          STR_LIT("the worker's broker"));
+
+    /* A worker's requests are for the leader or controller that it runs on. */
+    client_set_pinned(client);
+    return client;
 }
 
 void mirror_start_thread(void *(*run)(void *arg), void *arg)

@@ -1,11 +1,13 @@
 """A mirror's round while brokers of either cluster fail."""
 import json
+import time
 
 import pytest
 
 import calls
 from cluster import until
 from mirrors import setting
+from share_calls import alter
 
 pytestmark = pytest.mark.slow
 
@@ -33,6 +35,31 @@ def test_a_new_controller_replaces_only_copied_offsets(new_cluster):
     for group in "moved", "stays":
         commit(old, group, 8)
     await_offsets(new, moved=4, stays=8)
+
+
+def test_queues_are_copied_after_the_controller_was_silent(new_cluster):
+    """A round gives up on a silent broker after 8 s. Later rounds must still
+    ask their own broker, because only the controller knows the queues."""
+    def move_queue(offset):
+        with old[1].connect() as raw:
+            assert alter(raw, "mail", offset, topic="t") == 0
+        await_offsets(new, mail=offset)
+
+    old = new_cluster(1).start()
+    old.create("t")
+    old.produce("t", [b"x"] * 10)
+    new = new_cluster(3, setting(old.bootstrap)).start()
+    move_queue(3)
+    for offset in 5, 8:  # twice, as the next broker may be the controller
+        old[1].pause()
+        time.sleep(3)  # the next round waits for the source
+        for node in new:
+            node.pause()
+        old[1].resume()
+        time.sleep(9)
+        for node in new:
+            node.resume()
+        move_queue(offset)
 
 
 def test_a_silent_broker_of_the_source_does_not_hide_the_others(
