@@ -116,10 +116,8 @@ lane_admit_closed_home(const struct lane *lane, const struct lane_batch *batch)
     return NULL;
 }
 
-/* The same for the client's earlier batches, behind which its answer waits. */
-static const struct receipt_home *
-lane_admit_closed_before(const struct lane *lane,
-                         const struct lane_client *client)
+const struct receipt_home *
+lane_admit_closed_for(const struct lane *lane, const struct lane_client *client)
 {
     const struct receipt_home *home = NULL;
 
@@ -151,7 +149,7 @@ enum err lane_admit_batch(const struct lane *lane,
     struct lane_request *request = batch->source;
 
     if (home == NULL && batch->client != NULL) {
-        home = lane_admit_closed_before(lane, batch->client);
+        home = lane_admit_closed_for(lane, batch->client);
     }
     if (home != NULL) {
         request->obstacle = LANE_OBSTACLE_HOME;

@@ -183,6 +183,33 @@ void lane_answer_client(struct lane *lane, struct lane_client *client,
     }
 }
 
+void lane_answer_blocked_retries(struct lane *lane, struct lane_client *client,
+                                 struct lane_effects *out)
+{
+    const struct receipt_home *home = lane_admit_closed_for(lane, client);
+
+    if (home == NULL) {
+        return;
+    }
+    list_each(at, &client->batches)
+    {
+        struct lane_batch *batch = lane_batch_of(at);
+
+        list_each_safe(node, &batch->waiting)
+        {
+            struct lane_request *request =
+                container_of(node, struct lane_request, waiting);
+
+            if (request->is_duplicate) {
+                request->obstacle = LANE_OBSTACLE_HOME;
+                request->home = *home;
+                lane_answer(lane, request, ERR_REQUEST_TIMED_OUT, out);
+            }
+        }
+        lane_parts_leave(lane, batch);
+    }
+}
+
 void lane_batch_follow(struct lane *lane, struct lane_batch *batch,
                        struct lane_effects *out)
 {

@@ -336,6 +336,8 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
         lane_answer(lane, request, err, out);
     } else if (batch != NULL) {
         lane_join(lane, batch, request, out);
+        lane_answer_client(lane, client, out);
+        lane_answer_blocked_retries(lane, client, out);
     } else {
         lane_begin_batch(lane, client, request, out);
     }

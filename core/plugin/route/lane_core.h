@@ -32,6 +32,9 @@
  * no writes, or a home that an earlier open batch of its client needs, it gets
  * NOT_ENOUGH_REPLICAS and nothing of it is stored. Otherwise a client that
  * gives up would leave half a batch, and send the rest again in a new epoch.
+ * A begun batch waits for such a home only in its first attempt. Its retries
+ * get REQUEST_TIMED_OUT at once, because their requests also carry the client's
+ * other topics.
  *
  * **Memory.** A lane forgets no recent client (producer_memory.h). If memory is
  * short, new clients get NOT_LEADER_OR_FOLLOWER instead. Homes cannot refuse a

@@ -569,6 +569,9 @@ void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
     case LANE_PART_BUSY:
         lane_home_put(lane, lane_part_numbers(part)->home)->is_busy = true;
         lane_part_go(lane, part, out);
+        if (batch->was_repeated && batch->client != NULL) {
+            lane_answer_blocked_retries(lane, batch->client, out);
+        }
         break;
     case LANE_PART_REFUSED:
         lane_part_refused(lane, part, out);

@@ -255,6 +255,10 @@ void lane_answer_all(struct lane *lane, struct lane_batch *batch, enum err err,
 /* Answers and releases the client's requests whose turn it is. */
 void lane_answer_client(struct lane *lane, struct lane_client *client,
                         struct lane_effects *out);
+/* Ends the wait of the client's retries, if one of its begun batches needs a
+ * home that takes no writes. lane_client_follow() must come next. */
+void lane_answer_blocked_retries(struct lane *lane, struct lane_client *client,
+                                 struct lane_effects *out);
 /* After a change of the batch: lane_client_follow(), or the same for a batch
  * without a producer id. The batch may be gone. */
 void lane_batch_follow(struct lane *lane, struct lane_batch *batch,
@@ -325,6 +329,11 @@ void lane_admit_shed(struct lane *lane);
  * Errors: ERR_NOT_LEADER_OR_FOLLOWER. */
 MUST_USE enum err lane_admit_client(struct lane *lane,
                                     struct lane_request *request);
+/* A home that takes no writes, and that one of the client's begun batches still
+ * needs; NULL: none. */
+const struct receipt_home *
+lane_admit_closed_for(const struct lane *lane,
+                      const struct lane_client *client);
 /* Whether a decided batch may be written now. Sets the obstacle of its source.
  * Errors: ERR_NOT_ENOUGH_REPLICAS, ERR_NOT_LEADER_OR_FOLLOWER. */
 MUST_USE enum err lane_admit_batch(const struct lane *lane,

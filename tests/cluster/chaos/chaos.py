@@ -33,7 +33,7 @@ from chaos_group import ReadingGroup
 from chaos_load import END, Witness, offset_of, read_kept, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
-from chaos_progress import Progress, held_lanes
+from chaos_progress import Progress, writable_now
 from chaos_queues import DelayedGroup, RawMember
 from chaos_standby import Standby
 from chaos_topics import (ALL_PARTITIONS, BALANCES, CARTS, GROUP, GROUP_TOPIC,
@@ -421,12 +421,12 @@ class Run:
         """One disk is sick, and nothing else fails. The sickness lasts until
         the clients have made progress; Faults.run() ends it."""
         node, began = self.faults.bad_disk, time.monotonic()
-        held = held_lanes(self.cluster, node)
+        lanes = writable_now(self.cluster, node)
         sicken()
-        self.resume_producers(held)
+        self.resume_producers()
         sickness = self.faults.active[-1].name
         self.wait("time passes", lambda: time.monotonic() > began + SICK_S)
-        with contextlib.closing(Progress(self)) as progress:
+        with contextlib.closing(Progress(self, lanes)) as progress:
             with contextlib.suppress(TimeoutError):  # the checker names them
                 self.wait("clients make progress", progress.is_made, pause=1)
             fail_with(f"STANDSTILL while {sickness}", progress.problems)
@@ -434,9 +434,9 @@ class Run:
         self.say(f"clients made progress while {sickness}; that took "
                  f"{time.time() - progress.since:.0f} s")
 
-    def resume_producers(self, avoided=()):
+    def resume_producers(self):
         for producer in self.producers:
-            producer.avoided, producer.is_paused = set(avoided), False
+            producer.is_paused = False
 
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process

@@ -36,7 +36,6 @@ class Producer(Worker):
         self.sequences = collections.Counter()  # by lane
         self.reports = collections.Counter()  # by lane
         self.is_paused = True
-        self.avoided = set()  # lanes
         self.sending = threading.Lock()
         self.client = WriterProcess(cluster, client, name, self.on_report,
                                     timeout_ms,
@@ -56,7 +55,7 @@ class Producer(Worker):
                     self.send(lane, stays)
 
     def may_send(self, lane):
-        return (not self.is_paused and lane not in self.avoided and
+        return (not self.is_paused and
                 self.sequences[lane] - self.reports[lane] < WAITING_MAX)
 
     def send(self, lane, stays=False):

@@ -22,13 +22,10 @@ def writable(replicas, sick):
     return {p for p in replicas if p not in short and p[0] not in held}
 
 
-def held_lanes(cluster, sick):
-    """Producers avoid these. The answer for a batch that waits for its home
-    would hold up the other batches of its request, also at each retry."""
-    replicas = {(t["Name"], p["PartitionIndex"]): p["ReplicaNodes"]
-                for t in cluster[1].metadata(*TOPICS)["Topics"]
-                for p in t["Partitions"]}
-    return set(replicas) - writable(replicas, sick.id)
+def writable_now(cluster, sick):
+    return writable({(t["Name"], p["PartitionIndex"]): p["ReplicaNodes"]
+                     for t in cluster[1].metadata(*TOPICS)["Topics"]
+                     for p in t["Partitions"]}, sick.id)
 
 
 def check(owed, sent, since, read):
@@ -50,7 +47,7 @@ class Progress:
     """Counts from its creation. Its own reader starts at the oldest records, so
     it must get past each bad sector."""
 
-    def __init__(self, run):
+    def __init__(self, run, lanes):
         self.run, self.since = run, time.time()
         self.starts = run.faults.trimmed.copy()
         with run.witness.lock:
@@ -58,7 +55,7 @@ class Progress:
                             for p, seen in run.witness.seen.items()}
         self.outputs = {t: len(run.witness.stored([t])) for t in OUTPUTS}
         self.owed = {(producer.name, lane) for producer in run.producers
-                     for lane in producer.lanes if lane not in producer.avoided}
+                     for lane in producer.lanes if lane in lanes}
         self.reader = Witness(run.cluster, self.starts)
         self.problems = []
 

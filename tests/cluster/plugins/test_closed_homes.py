@@ -6,6 +6,7 @@ import threading
 import time
 
 import confluent_kafka
+import kafka
 import pytest
 
 import ask
@@ -14,6 +15,7 @@ import reader_check
 import records
 from cluster import until
 from partitioning import reassign, write_plugin
+from placing import create_on
 
 TOPIC, PARTITIONS = "orders", 6
 CONFIG = """topics = { orders = { partitions = 6, replication_factor = %d,
@@ -138,8 +140,8 @@ def test_a_stop_waits_for_the_open_batch_of_another_broker(new_cluster):
             for index in (0, 1)] == [[b"0", b"open"], [b"open"]]
 
 
-def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
-    """The metadata does not show it. Another producer's batch is not begun."""
+def start_with_a_full_home(new_cluster):
+    """The metadata does not show it, so the first batch is always begun."""
     cluster = write_plugin(new_cluster(3, CONFIG % 1), BY_KEY)
     for node in cluster:
         node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=64 << 20)
@@ -156,7 +158,11 @@ def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
         until("the disk is full", lambda: calls.produce(
             connection, TOPIC, records.batch([b"x"], key=b"1"),
             partition=1)["ErrorCode"])
+    return cluster, lane, filler
 
+
+def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
+    cluster, lane, filler = start_with_a_full_home(new_cluster)
     with lane.connect() as waiting, lane.connect() as other:
         waiting.send("Produce", 9, **calls.to_produce(
             TOPIC, split(b"first", 7), timeout_ms=120_000))
@@ -177,3 +183,28 @@ def test_a_home_with_a_full_disk_gets_no_further_batches(new_cluster):
         topic, = waiting.receive("Produce", 9, 1)["Responses"]
         assert topic["PartitionResponses"][0]["ErrorCode"] == 0
     cluster.produce(TOPIC, [b"last"], key=b"1")
+
+
+def test_a_begun_batch_does_not_hold_up_the_other_topics_of_its_producer(
+        new_cluster):
+    """The client puts both topics into one request, which has one answer."""
+    cluster, lane, filler = start_with_a_full_home(new_cluster)
+    create_on(lane, "other", [lane.id])
+    producer = kafka.KafkaProducer(
+        bootstrap_servers=lane.bootstrap, enable_idempotence=True,
+        request_timeout_ms=3000, linger_ms=200)
+    with contextlib.closing(producer):
+        begun = [producer.send(TOPIC, b"begun", key, partition=0)
+                 for key in (b"0", b"1")]
+        try:
+            for _ in range(3):
+                producer.send("other", b"passes").get(60)
+            assert not begun[1].is_done
+            assert cluster.read(TOPIC, 0) == [(0, b"begun")]
+        finally:
+            filler.unlink()
+        for record in begun:
+            record.get(60)
+    for index in 0, 1:
+        assert [value for _, value in cluster.read(TOPIC, index)].count(
+            b"begun") == 1

@@ -60,6 +60,61 @@ static void no_batch_is_begun_behind_one_whose_home_went_down(void **state)
            "    write o\n");
 }
 
+#define BEGUN_BATCH_AT_A_BUSY_HOME                                             \
+    "lane\n"                                                                   \
+    "arrive a id=7\n"                                                          \
+    "    ask about a\n"                                                        \
+    "split a 2:0\n"                                                            \
+    "    journal 0: receipt of 7 for 0 2@0.0\n"                                \
+    "journaled 0\n"                                                            \
+    "    send part 0 of a to 2@0.0\n"                                          \
+    "sent a 0 busy\n"                                                          \
+    "leave a\n"                                                                \
+    "    release a\n"
+
+static void a_retry_does_not_wait_for_a_home_that_is_down(void **state)
+{
+    replay(BEGUN_BATCH_AT_A_BUSY_HOME "down 2\n"
+                                      "arrive b id=7\n"
+                                      "    cut b: 2 gets 1\n"
+                                      "    b: REQUEST_TIMED_OUT\n"
+                                      "split b\n"
+                                      "    release b\n");
+}
+
+static void a_retry_stops_waiting_when_its_home_goes_down(void **state)
+{
+    replay(BEGUN_BATCH_AT_A_BUSY_HOME "arrive b id=7\n"
+                                      "    cut b: 2 gets 1\n"
+                                      "split b\n"
+                                      "ready 2\n"
+                                      "    send part 0 of b to 2@0.0\n"
+                                      "down 2\n"
+                                      "sent b 0 busy\n"
+                                      "    b: REQUEST_TIMED_OUT\n"
+                                      "    release b\n");
+}
+
+static void a_stored_batch_succeeds_before_a_blocked_one(void **state)
+{
+    replay("lane\n"
+           "arrive a id=7\n"
+           "    ask about a\n"
+           "stays a\n"
+           "    write a\n"
+           "leave a\n"
+           "stored a at=0\n"
+           "    release a\n"
+           "arrive b id=7 seq=1\n"
+           "    ask about b\n"
+           "split b 2:0\n"
+           "    journal 0: receipt of 7 for 1 2@0.0\n"
+           "down 2\n"
+           "arrive a id=7\n"
+           "    a: ok, at 0\n"
+           "    release a\n");
+}
+
 static void a_stored_part_does_not_need_its_home(void **state)
 {
     replay("lane\n"
@@ -325,6 +380,9 @@ int main(void)
         cmocka_unit_test(a_batch_with_a_home_that_is_down_is_not_begun),
         cmocka_unit_test(the_same_holds_without_a_producer_id),
         cmocka_unit_test(no_batch_is_begun_behind_one_whose_home_went_down),
+        cmocka_unit_test(a_retry_does_not_wait_for_a_home_that_is_down),
+        cmocka_unit_test(a_retry_stops_waiting_when_its_home_goes_down),
+        cmocka_unit_test(a_stored_batch_succeeds_before_a_blocked_one),
         cmocka_unit_test(a_stored_part_does_not_need_its_home),
         cmocka_unit_test(an_old_client_cannot_skip_a_batch_that_it_will_repeat),
         cmocka_unit_test(a_recent_client_stays_beyond_the_limit),
