@@ -95,7 +95,8 @@ delete from offsets where group_id = ? and topic = ? and partition = ?;
 
 -- PROGRESS_PUT: offset_progress put
 insert or replace into offset_progress
-values (?, ?, ?, nullif(?, 0), nullif(?, 0), ?, ?, nullif(?, 0), ?);
+values (?, ?, ?, nullif(?, 0), nullif(?, 0), ?, ?, nullif(?, 0),
+    nullif(?, 0), ?);
 
 -- PROGRESS_DELETE: offset_progress delete
 delete from offset_progress where group_id = ? and topic = ? and partition = ?;

@@ -55,6 +55,7 @@ create table offset_progress (
     generation integer not null,
     is_reset integer not null,
     cut_from integer,
+    cut_epoch integer,
     must_rejoin integer not null,
     primary key (group_id, topic, partition)
 ) without rowid;

@@ -45,7 +45,7 @@ static void eviction_start(struct coordinator *coordinator,
     trace_gated(
         &coordinator->removals, env_now_ms(coordinator->env),
         COORDINATOR_LINES_A_SECOND,
-        "the members of group \"%.*s\" must join again, because it may have "
+        "the members of group \"%.*s\" must join again, because they may have "
         "read records that are lost",
         STR_ARG(group->group_id));
     coordinator->changes++;

@@ -585,7 +585,8 @@ static enum err db_load_progress(struct db_loader *loader, sqlite3_stmt *row)
         .generation = db_i32(row, 5),
         .is_reset = db_i32(row, 6) != 0,
         .cut_from = sqlite3_column_int64(row, 7),
-        .must_rejoin = db_i32(row, 8) != 0};
+        .cut_epoch = db_i32(row, 8),
+        .must_rejoin = db_i32(row, 9) != 0};
     (void)offsets_put(&loader->state->offsets, &place, &value,
                       offset_metadata(offset), NULL);
     return ERR_NONE;

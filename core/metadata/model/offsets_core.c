@@ -26,6 +26,7 @@ static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
     fingerprint_int(&h, MAX(offset->expire_at_ms, (int64_t)-1));
     if (offset->progress.cut_from > 0 || offset->progress.must_rejoin) {
         fingerprint_int(&h, offset->progress.cut_from);
+        fingerprint_int(&h, offset->progress.cut_epoch);
         fingerprint_int(&h, offset->progress.generation);
         fingerprint_int(&h, offset->progress.must_rejoin);
     }
@@ -55,6 +56,7 @@ static void offset_set_progress(const struct offset_place *place,
         rows_i64(rows, progress.generation);
         rows_i64(rows, progress.is_reset);
         rows_i64(rows, progress.cut_from);
+        rows_i64(rows, progress.cut_epoch);
         rows_i64(rows, progress.must_rejoin);
     }
 }

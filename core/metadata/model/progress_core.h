@@ -2,8 +2,9 @@
  *
  * It is stored, so that a reader's status outlives restarts and failovers. Most
  * commits leave it unchanged. It is not in the digest, and no command's result
- * may depend on it, except for `cut_from`, `must_rejoin` and `generation` after
- * a cut. Pure. Zero is valid, and knows no earlier commit. */
+ * may depend on it, except for `cut_from`, `cut_epoch`, `must_rejoin` and
+ * `generation` after a cut. Pure. Zero is valid, and knows no earlier commit.
+ */
 #ifndef META_PROGRESS_CORE_H
 #define META_PROGRESS_CORE_H
 
@@ -25,6 +26,7 @@ struct offset_progress {
     /* The offset before a cut lowered it (metadata/state/cuts_core.h), until
      * the next commit that counts; otherwise 0. */
     int64_t cut_from;
+    int32_t cut_epoch;   /* the first leader epoch after that cut */
     int32_t patience_ms; /* 0: no two commits of a reader are known */
     int32_t generation;  /* of the group, when the offset last changed */
     bool is_reset;       /* the last commit was not a reader's */
@@ -57,7 +59,7 @@ static inline bool progress_eq(const struct offset_progress *a,
     return a->unchanged_since_ms == b->unchanged_since_ms &&
            a->patience_ms == b->patience_ms && a->generation == b->generation &&
            a->is_reset == b->is_reset && a->cut_from == b->cut_from &&
-           a->must_rejoin == b->must_rejoin;
+           a->cut_epoch == b->cut_epoch && a->must_rejoin == b->must_rejoin;
 }
 
 #endif

@@ -199,6 +199,14 @@ struct cut_positions cuts_find(const struct state *state, struct cut *cuts,
     return search.found;
 }
 
+static const struct topic_partition *
+cuts_find_partition(const struct state *state, const struct offset_place *place)
+{
+    const struct topic *topic = topics_find_id(&state->topics, place->topic_id);
+
+    return &topics_resolve(&state->topics, topic)->partitions[place->partition];
+}
+
 /* A queue keeps its finished and its open records below the cut, a mirror's
  * copy stays one, and a pipeline keeps its checkpoint. The metadata of other
  * readers describes the lost position. */
@@ -225,6 +233,8 @@ static void cuts_lower_offset(struct state_step *step, struct correcting *c,
         step->result->queues_reset = true;
     } else if (state->schema_version >= STATE_SCHEMA_OF_CUTS) {
         value.progress.cut_from = it->from;
+        value.progress.cut_epoch =
+            cuts_find_partition(state, &it->place)->forced_epoch;
         /* A pipeline's worker does not fetch its offsets when it joins. */
         value.progress.must_rejoin = it->reader == CUT_GROUP && !it->is_noticed;
         step->result->groups_cut |= value.progress.must_rejoin;
@@ -305,13 +315,11 @@ bool cuts_is_stale(const struct state *state, const struct offset_place *place,
         commit->offset <= last->offset) {
         return false;
     }
-    p = &topics_resolve(&state->topics,
-                        topics_find_id(&state->topics, place->topic_id))
-             ->partitions[place->partition];
+    p = cuts_find_partition(state, place);
     /* After a fork, records of older epochs follow the cut. */
     if (commit->leader_epoch >= 0 && last->progress.cut_from > 0 &&
         (p->conflict_to == 0 || p->conflict_from != last->offset)) {
-        return commit->leader_epoch < p->forced_epoch;
+        return commit->leader_epoch < last->progress.cut_epoch;
     }
     group = groups_find(&state->groups, place->group_id);
     if (group != NULL && group->members_count > 0) {

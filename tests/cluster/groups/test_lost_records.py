@@ -169,6 +169,26 @@ def test_a_member_that_has_not_committed_the_lost_records(new_cluster):
         assert set(member.communicate(b"\n")[0].splitlines()) == set(NEW)
 
 
+def test_a_second_election_keeps_valid_commits_valid(new_cluster):
+    """The group has not run between the two elections."""
+    cluster, ahead, behind = write_beyond_a_replica(new_cluster)
+    boss = cluster.controller()
+    lost_epoch = cluster.partition("t")["LeaderEpoch"]
+    commit(boss, "g", "t", 8, epoch=lost_epoch)
+    lose_the_tail(cluster, ahead, behind)
+    elect(behind, "--yes")
+    cluster.start(ahead).wait_in_sync("t")
+    cluster.produce("t", NEW)
+    new_epoch = cluster.partition("t")["LeaderEpoch"]
+    ahead.stop()
+    cluster.produce("t", LOST)
+    lose_the_tail(cluster, behind, ahead)
+    elect(ahead, "--yes")
+    for epoch, offset in (lost_epoch, 4), (new_epoch, 8):
+        commit(cluster.controller(), "g", "t", 8, epoch=epoch)
+        assert stored(cluster.controller(), "g", "t")[0] == offset
+
+
 @pytest.mark.slow
 def test_the_old_offset_becomes_valid_again(new_cluster):
     cluster, ahead, behind = write_beyond_a_replica(new_cluster)
