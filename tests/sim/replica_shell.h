@@ -118,7 +118,7 @@ static void node_advance(struct node *node, bool is_tick)
     isr_core_check_brokers(core, node->known->brokers);
     for (int32_t i = 0; i < core->followers_count; i++) {
         core->followers[i].is_spared =
-            election_spares(node->known->brokers, &node->known->partition,
+            election_spares(node->known->brokers, &node->known->partition, NULL,
                             core->followers[i].node);
     }
     replica_core_advance(core, &ends);

@@ -12,17 +12,37 @@
  * followers return one by one, their changes are gathered for this time. */
 enum { ISR_GATHER_MS = 200 };
 
+/* NULL: the image lacks it. */
+static const struct topic_partition *
+isr_find_partition(const struct image *image, struct str name, int32_t index)
+{
+    const struct topic *topic =
+        str_is_null(name) ? NULL : image_find_topic(image, name);
+
+    return topic != NULL && index < topic->partitions_count
+               ? &topic->partitions[index]
+               : NULL;
+}
+
 /* A journal goes by its lane. The image may lag behind the replica, but the
  * next tick asks again. */
 static bool isr_spares(const struct image *image, const struct replica *replica,
                        int32_t node)
 {
-    const struct topic *topic = image_find_topic(
-        image, topic_name_of_owner(str_of(replica->topic_name)));
+    struct str name = topic_name_of_owner(str_of(replica->topic_name));
+    const struct topic_partition *lane;
+    char room[TOPIC_NAME_BYTES_MAX];
 
-    return topic != NULL && replica->partition < topic->partitions_count &&
-           election_spares(image->brokers,
-                           &topic->partitions[replica->partition], node);
+    if (!brokers_has_stepped_back(image->brokers, node)) {
+        return false; /* saves the lookups */
+    }
+    lane = isr_find_partition(image, name, replica->partition);
+    return lane != NULL &&
+           election_spares(image->brokers, lane,
+                           isr_find_partition(image,
+                                              topic_name_of_lanes(name, room),
+                                              replica->partition),
+                           node);
 }
 
 void isr_check_brokers(struct copy *copy)

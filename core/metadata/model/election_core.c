@@ -309,7 +309,8 @@ static bool election_move_awaits(const struct brokers *brokers,
 }
 
 bool election_spares(const struct brokers *brokers,
-                     const struct topic_partition *p, int32_t id)
+                     const struct topic_partition *p,
+                     const struct topic_partition *journal, int32_t id)
 {
     int32_t healthy = 0;
 
@@ -317,8 +318,10 @@ bool election_spares(const struct brokers *brokers,
         return false;
     }
     for (int32_t i = 0; i < p->isr_count; i++) {
-        healthy += !brokers_has_stepped_back(brokers, p->isr[i]) &&
-                   !ids_have(IDS(p, damaged), p->isr[i]);
+        healthy +=
+            !brokers_has_stepped_back(brokers, p->isr[i]) &&
+            !ids_have(IDS(p, damaged), p->isr[i]) &&
+            (journal == NULL || !ids_have(IDS(journal, damaged), p->isr[i]));
     }
     return healthy >= MAX(p->min_insync, 1) &&
            !election_move_awaits(brokers, p, id);
@@ -336,9 +339,13 @@ static void election_demote_spared(struct round *r)
                                   .removing_count = r->removing.count,
                                   .min_insync = election_min_insync(
                                       r, r->replicas.count - r->adding.count)};
+    struct topic_partition journal = {.damaged = r->journal.damaged.items,
+                                      .damaged_count =
+                                          r->journal.damaged.count};
 
     for (int32_t i = 0; i < r->replicas.count; i++) {
-        if (election_spares(r->e->brokers, &now, r->replicas.items[i])) {
+        if (election_spares(r->e->brokers, &now, &journal,
+                            r->replicas.items[i])) {
             election_demote(r, IDS_ONE(r->replicas.items[i]));
             election_find_leader(r);
         }

@@ -48,9 +48,10 @@ struct election {
 };
 
 /* Whether the broker's replica and its journal must stay out of their ISRs. A
- * replica that a move waits for may join. */
+ * replica that a move waits for may join. journal: NULL is accepted. */
 bool election_spares(const struct brokers *brokers,
-                     const struct topic_partition *partition, int32_t id);
+                     const struct topic_partition *partition,
+                     const struct topic_partition *journal, int32_t id);
 
 /* Follows the states of the brokers and min_insync. Call it for a new
  * partition, and after either has changed. */

@@ -213,7 +213,7 @@ static void health_add_stepped_back(struct health *h,
                             "does not lead and producers do not wait for it",
                             broker->id, broker_fault_name(broker->fault)),
                arena_printf(h->arena,
-                            "it goes on copying, and returns automatically "
+                            "it returns automatically "
                             "when %s. Otherwise replace the disk, or run "
                             "`tidemark cluster leave %d`",
                             remedies[broker->fault], broker->id));
@@ -303,7 +303,7 @@ static struct str health_behind_remedy(struct health *h,
 
         if (h->view->controller >= 0 &&
             brokers_is_live(h->view->state.brokers, id) &&
-            election_spares(h->view->state.brokers, p, id)) {
+            election_spares(h->view->state.brokers, p, NULL, id)) {
             return arena_printf(h->arena,
                                 "broker %d has stepped back: see above", id);
         }

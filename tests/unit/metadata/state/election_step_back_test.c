@@ -61,21 +61,24 @@ static void min_insync_replicas_holds(void **unused)
     world_fini(&w);
 }
 
-static void a_damaged_replica_does_not_count_as_healthy(void **unused)
+static void a_damaged_replica_or_journal_is_not_healthy(void **unused)
 {
-    struct command_mark_damage_partition p = {.topic_id = world_id('T'),
-                                              .is_damaged = true};
-    struct world w = {0};
+    for (const char *topic = "TL"; *topic != '\0'; topic++) {
+        struct command_mark_damage_partition p = {.topic_id = world_id(*topic),
+                                                  .is_damaged = true};
+        struct world w = {0};
 
-    begin(&w, "123", STATE_SCHEMA_VERSION);
-    world_do(&w, (struct command){.type = COMMAND_MARK_DAMAGE,
-                                  .mark_damage = {.broker_id = 2,
-                                                  .broker_epoch = -1,
-                                                  .partitions = &p,
-                                                  .partitions_count = 1}});
-    set_fault(&w, 1, BROKER_FAULT_SLOW);
-    SHOWS(&w, "3 of 123 isr 123 min 2");
-    world_fini(&w);
+        begin(&w, "123", STATE_SCHEMA_VERSION);
+        world_say(&w, "topic __lanes.t L 1");
+        world_do(&w, (struct command){.type = COMMAND_MARK_DAMAGE,
+                                      .mark_damage = {.broker_id = 2,
+                                                      .broker_epoch = -1,
+                                                      .partitions = &p,
+                                                      .partitions_count = 1}});
+        set_fault(&w, 1, BROKER_FAULT_SLOW);
+        SHOWS(&w, "3 of 123 isr 123 min 2");
+        world_fini(&w);
+    }
 }
 
 static void the_journal_goes_by_its_partition(void **unused)
@@ -130,7 +133,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_leaves_the_isr_until_it_is_needed_or_returns),
         cmocka_unit_test(min_insync_replicas_holds),
-        cmocka_unit_test(a_damaged_replica_does_not_count_as_healthy),
+        cmocka_unit_test(a_damaged_replica_or_journal_is_not_healthy),
         cmocka_unit_test(the_journal_goes_by_its_partition),
         cmocka_unit_test(a_move_that_waits_only_for_it_completes),
         cmocka_unit_test(a_restart_ends_it_and_level_10_refuses_it),
