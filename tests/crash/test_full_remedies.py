@@ -175,3 +175,15 @@ def lack_inodes(node, volume, remedy):
     else:
         run(node, "topic", "delete", "t", "--yes")
     until(lambda: produce(node, "other", bytes(PIECE)) == 0, pause=0.1)
+
+
+def test_a_retention_that_is_switched_on_acts_at_once(node, volume):
+    start(node, volume)
+    write_six_days(node)
+    run(node, "topic", "alter", "t", "--config", "cleanup.policy=compact",
+        "--config", "retention.ms=1m", "--yes")
+    before = volume.left()
+    done = run(node, "topic", "alter", "t", "--config", "cleanup.policy=delete",
+               "--yes")
+    assert "at once" in done.stderr
+    until(lambda: volume.left() > before + 5 * PIECE, BEFORE_TIMERS)

@@ -18,5 +18,5 @@ bool replica_room_is_awaited(const struct replica *replica)
 {
     int64_t bytes = atomic_load(&replica->refused_bytes);
 
-    return bytes > 0 && bytes > log_space_for_copies(replica->log);
+    return bytes > 0 && bytes > log_space_of_volume(replica->log);
 }

@@ -32,11 +32,15 @@ struct log_space log_space_after(struct log *log, int64_t offset)
     return space;
 }
 
+int64_t log_space_of_volume(const struct log *log)
+{
+    return volume_copy_room(log->env->disk, log->folder);
+}
+
 int64_t log_space_for_copies(const struct log *log)
 {
-    return log->config.reserve_bytes == 0
-               ? INT64_MAX
-               : volume_copy_room(log->env->disk, log->folder);
+    return log->config.reserve_bytes == 0 ? INT64_MAX
+                                          : log_space_of_volume(log);
 }
 
 /* Later records go to a new segment, so that they keep no old ones on disk. */
@@ -69,7 +73,8 @@ bool log_space_note_config(struct log *log, const struct log_config *config)
     const struct log_config *old = &log->config;
 
     if (!config->retain ||
-        (!log_space_is_lower(old->retention_ms, config->retention_ms) &&
+        (old->retain &&
+         !log_space_is_lower(old->retention_ms, config->retention_ms) &&
          !log_space_is_lower(old->retention_bytes, config->retention_bytes))) {
         return false;
     }

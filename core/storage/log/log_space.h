@@ -19,12 +19,14 @@ struct log_space {
 /* Any loop, within one turn. The effect of a trim to this offset. */
 struct log_space log_space_after(struct log *log, int64_t offset);
 /* Any loop. volume_copy_room() of the log's volume. */
+int64_t log_space_of_volume(const struct log *log);
+/* Owner loop. The same, but without a limit if the log keeps no reserve. */
 int64_t log_space_for_copies(const struct log *log);
 
 /* Owner loop, before log_raise_start(). */
 void log_space_note_trim(struct log *log, int64_t offset);
 /* Owner loop, before log_configure(). Returns whether the config lowers the
- * retention, which should then run at once. */
+ * retention or switches it on, which should then run at once. */
 bool log_space_note_config(struct log *log, const struct log_config *config);
 /* Owner loop. Whether one of the two has asked for space a moment ago. */
 bool log_space_is_wanted(const struct log *log);
