@@ -12,7 +12,7 @@ struct step_back;
 struct step_back *step_back_open(struct controller *controller);
 /* Call it before controller_close(). */
 void step_back_close(struct step_back *step_back);
-/* The disk has failed to open or read a file of a log. */
+/* The disk has failed to open or read a file in log/ or quorum/. */
 void step_back_note_error(struct step_back *step_back);
 
 #endif

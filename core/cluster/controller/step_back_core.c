@@ -1,5 +1,5 @@
-/* step_back_core.c - see step_back_core.h. Each fault begins at a higher level
- * than the one at which it ends, so a disk near a level does not flap. */
+/* step_back_core.c - see step_back_core.h. A fault ends only after a
+ * probation, which grows with each relapse, so a disk does not flap. */
 #include "cluster/controller/step_back_core.h"
 
 #include "io/loop/disk_limit_core.h"

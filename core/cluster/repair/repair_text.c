@@ -86,8 +86,8 @@ struct str repair_text_remedy(const struct repair_finding *finding,
             "offsets\" in the page Problems); otherwise run `tidemark cluster "
             "accept-loss %s --partition %d`",
             finding->damage.cause == LOG_DAMAGE_UNREADABLE
-                ? "the error may pass, and `tidemark cluster verify` reads "
-                  "them again. If it stays, and "
+                ? "the error may pass, so first try `tidemark cluster verify` "
+                  "and a restart. If it stays, and "
                 : "",
             finding->topic->name.ptr, finding->partition,
             (long long)finding->damage.base, finding->broker,

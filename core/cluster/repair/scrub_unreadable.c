@@ -104,11 +104,13 @@ static void unreadable_sliced(struct scrub_slice *slice)
     env_timer_set(file->scrub->env, &file->timer, delay_ms);
 }
 
-/* Notes another failed read. Returns false if our own retry has caused it. */
+/* Notes another failed read, and returns whether it counts against the disk.
+ * During a verification it does not: that may be on its way to the same sector,
+ * or may have caused the read itself. */
 static bool unreadable_fail_again(struct unreadable *file)
 {
     if (file->timer.fire != unreadable_repeat) {
-        return !file->is_retry;
+        return false;
     }
     if (!file->has_failed_again && file->rest_ms > UNREADABLE_AGAIN_MS) {
         env_timer_set(file->scrub->env, &file->timer, UNREADABLE_AGAIN_MS);

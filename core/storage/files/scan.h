@@ -20,9 +20,9 @@ struct scan {
     void *epoch_arg;
     /* Below this position, a few unreadable sectors count as wrong bytes. */
     uint64_t forgives_below;
+    uint32_t forgiven;   /* such sectors, so far */
     uint64_t read_bytes; /* from the file, so far */
     uint8_t *block;      /* private from here on */
-    uint32_t forgiven;
     size_t capacity;
     uint64_t block_at;
     size_t block_bytes;

@@ -226,6 +226,35 @@ void log_damage_skip_oldest(struct log *log)
     log_damage_unlock(log);
 }
 
+void log_damage_reread(struct log *log, const struct log_damage *found)
+{
+    struct damage_list *list = &log->damage.list;
+
+    log_damage_lock(log);
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct log_damage *range = &list->ranges[i];
+
+        if (range->cause == LOG_DAMAGE_UNREADABLE &&
+            range->cause != found->cause && range->from >= found->from &&
+            range->from < found->to) {
+            range->cause = found->cause;
+            log_damage_post(log);
+        }
+    }
+    log_damage_unlock(log);
+}
+
+const char *log_damage_explain(struct log *log, const struct scan *scan,
+                               struct log_damage *range, const char *what)
+{
+    if (scan == NULL || scan->forgiven == 0) {
+        return what;
+    }
+    log->damage.has_skipped_sectors = true;
+    range->cause = LOG_DAMAGE_UNREADABLE;
+    return NULL;
+}
+
 /* Returns whether the list has changed. */
 static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
 {

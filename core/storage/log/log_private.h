@@ -85,6 +85,9 @@ struct log_damage_state {
     bool is_open; /* recovery has ended */
     bool is_posted;
     bool is_unsaved;
+    /* The producers and aborts of unreadable batches were not replayed. So only
+     * a repair or the next start may clear those ranges. */
+    bool has_skipped_sectors;
     struct mail mail;
     struct env_timer retry; /* stores the list */
     void (*changed)(void *arg);
@@ -319,6 +322,13 @@ void log_damage_fini(struct log *log);
  * segment was deleted or replaced meanwhile. Returns whether it was new. */
 bool log_damage_found(struct log *log, const struct segment *segment,
                       const struct log_damage *damage, const char *what);
+/* Owner loop. A range that was unreadable gets the cause of this damage, which
+ * a later read has found there. */
+void log_damage_reread(struct log *log, const struct log_damage *found);
+/* Gives a range its true cause, if the scan has taken bad sectors for wrong
+ * bytes. Returns the `what` for log_damage_found(). scan: NULL is accepted. */
+const char *log_damage_explain(struct log *log, const struct scan *scan,
+                               struct log_damage *range, const char *what);
 /* Owner loop; blocks. Removes a range that was repaired or given up. Call it
  * after the new segments are on disk and published, also if no range goes:
  * their gaps are recorded as intended. Errors: ERR_FULL, ERR_LIMIT, ERR_DISK:

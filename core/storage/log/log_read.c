@@ -81,6 +81,7 @@ bool log_found_damage(struct log *log, struct segment *segment,
     if (cached_has_missed()) {
         return false;
     }
+    what = log_damage_explain(log, scan, &range, what);
     (void)log_damage_found(log, segment, &range, what);
     return segment_add_damage(segment, &damage);
 }

@@ -50,17 +50,19 @@ void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
     (void)log_damage_found(r->log, NULL, &it, what);
 }
 
-/* Reports bad bytes, and lets readers step over them. */
+/* Reports bad bytes, and lets readers step over them. scan: that has found
+ * them; NULL is accepted. */
 static void log_rebuild_report_bytes(struct log_rebuild *r,
                                      struct segment *segment,
                                      const struct segment_damage *bytes,
-                                     const char *what)
+                                     const struct scan *scan, const char *what)
 {
     struct log_damage damage = segment_damage_range(segment, bytes);
 
     if (r->is_short && bytes->end_offset == r->batches_end) {
         damage.cause = LOG_DAMAGE_SHORT;
     }
+    what = log_damage_explain(r->log, scan, &damage, what);
     (void)segment_add_damage(segment, bytes);
     log_rebuild_report(r, &damage, what);
 }
@@ -387,7 +389,7 @@ static enum err log_rebuild_damage(struct log_rebuild_pass *pass,
         r->last_end = r->expected;
     }
     scan->end = end;
-    log_rebuild_report_bytes(r, pass->segment, &damage, what.text);
+    log_rebuild_report_bytes(r, pass->segment, &damage, scan, what.text);
     segment_rewind(pass->segment, scan->position);
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
@@ -414,7 +416,7 @@ static void log_rebuild_wrong_epoch(struct log_rebuild *r,
 
     (void)snprintf(text, sizeof(text),
                    "its leader epoch is %d, between lower ones", it->epoch);
-    log_rebuild_report_bytes(r, it->segment, &damage, text);
+    log_rebuild_report_bytes(r, it->segment, &damage, NULL, text);
 }
 
 /* The epochs may be known from the batches only: takes one over when the next
@@ -576,7 +578,7 @@ static enum err log_rebuild_listed(struct log_rebuild_pass *pass,
     scan->position = damage.end_position;
     r->expected = range->to;
     r->last_end = range->to;
-    log_rebuild_report_bytes(r, pass->segment, &damage, NULL);
+    log_rebuild_report_bytes(r, pass->segment, &damage, scan, NULL);
     segment_rewind(pass->segment, scan->position);
     if (err || pass->batch.header.base_offset == range->to) {
         return err;

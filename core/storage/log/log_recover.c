@@ -663,7 +663,7 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
                        "\"%s\": %s",
                        log->folder, err_text(err));
     }
-    if (!err && has_copies && end > log->guessed_end) {
+    if (has_copies && end > log->guessed_end) {
         log->guessed_end = end;
         err = small_files_save_guessed(log->env->disk, log->folder, end, why);
     }

@@ -236,6 +236,7 @@ static void verify_note_unreadable(struct verify_job *job,
     struct segment_damage bytes;
 
     if (known->cause == LOG_DAMAGE_UNREADABLE && !job->segment->is_rebuilt &&
+        !job->log->damage.has_skipped_sectors &&
         segment_damage_at(job->segment, 0, &bytes)) {
         while (bytes.end_offset <= job->verify->begin &&
                segment_damage_at(job->segment, bytes.end_position, &bytes)) {

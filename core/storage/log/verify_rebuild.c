@@ -308,7 +308,8 @@ static void rebuild_clear_missing(const struct rebuild *r, int64_t base)
     }
 }
 
-/* Clears the unreadable ranges in which the rebuild has found good batches. */
+/* Clears the unreadable ranges in which the rebuild has found good batches.
+ * Those with wrong bytes get that cause, so they are not read again. */
 static void rebuild_clear_readable(const struct rebuild *r, int64_t from)
 {
     struct log *log = r->job->log;
@@ -326,6 +327,9 @@ static void rebuild_clear_readable(const struct rebuild *r, int64_t from)
             (void)!log_damage_clear(log, begin, bad.from, NULL); /* retried */
         }
         from = MIN(bad.to, end);
+    }
+    for (uint32_t i = 0; i < r->damage.count; i++) {
+        log_damage_reread(log, &r->damage.ranges[i]);
     }
 }
 

@@ -58,6 +58,7 @@ def test_a_bad_sector_ends_the_newest_segment(three):
     until("it leads again", lambda: cluster.leader("t").id == 1)
     assert consume(cluster, "t", COUNT) == ALL
     wait_whole(cluster, "t")
+    assert disks[1].failed_reads() > 0
 
 
 @pytest.mark.parametrize("size", [1, 3])
@@ -106,6 +107,7 @@ def test_each_copy_has_another_bad_sector(three):
         path = segment_files(node, "t")[0]
         disks[node.id].fail_reads(path, node.id * 204_800, 4096)
     assert consume(cluster, "t", COUNT) == ALL
+    assert disks[1].failed_reads() > 0
 
 
 def test_a_bad_sector_hides_no_aborted_transaction(three):
@@ -142,6 +144,7 @@ def test_a_broker_catches_up_from_a_controller_with_a_bad_sector(three):
         disks[sick.id].fail_reads(path, 0, 4096)
     restart(late, disks)
     cluster.produce(cluster.create("t", factor=2), [b"v"])
+    assert disks[sick.id].failed_reads() > 0
 
 
 def test_only_the_volume_of_the_partitions_hangs(new_cluster):

@@ -10,12 +10,15 @@ from damage import (
     COUNT,
     consume,
     fill,
+    overwrite,
     problems,
     segment_files,
     wait_whole,
 )
 from folders import said
+from reports import status
 from sick_disks import start_with_disks
+from slow import evict
 
 from cluster import until
 
@@ -29,6 +32,10 @@ def start(new_cluster, replicas, topic="t", **configs):
     fill(cluster, topic, replicas, **configs)
     time.sleep(TRUSTED_S)
     return cluster, disk
+
+
+def verify(node):
+    return node.cli("cluster", "verify", status=1)
 
 
 @pytest.mark.parametrize("segment", [0, -1], ids=["oldest", "active"])
@@ -56,11 +63,47 @@ def test_the_only_copy_loses_only_the_batch_of_a_bad_sector(new_cluster):
     cluster[1].stop()
     cluster[1].spawn(**disk.env)  # a start reads the damaged segment again
     assert cluster[1].serves(), cluster[1].told()
-    assert problems(cluster[1], "lost") == [(1, "t", 20, 29)]
     assert cluster.read("t", offset=30) == ALL[30:]
-    cluster[1].stop()
     disk.mend()
+    verify(cluster[1])  # that start has not seen the batch's producers
+    assert problems(cluster[1], "lost") == [(1, "t", 20, 29)]
+    assert "and a restart" in str(status(cluster[1])["problem"])
+    assert "checksum" not in said(cluster[1])
+    cluster[1].stop()
     assert cluster.start().read("t") == ALL
+
+
+def test_a_sector_that_returns_with_wrong_bytes_is_read_once(new_cluster):
+    cluster, disk = start(new_cluster, (1,))
+    path = segment_files(cluster[1], "t")[0]
+    disk.fail_reads(path, 250_000, 4096)
+    verify(cluster[1])
+    overwrite(path, 250_000, 1)
+    disk.mend()
+    until("the cause changes", lambda: verify(cluster[1]) and
+          "may pass" not in str(status(cluster[1])["problem"]))
+    rebuilds = said(cluster[1]).count("readable again")
+    verify(cluster[1])
+    verify(cluster[1])
+    assert said(cluster[1]).count("readable again") == rebuilds
+    assert problems(cluster[1], "lost") == [(1, "t", 20, 29)]
+
+
+@pytest.mark.slow
+def test_a_long_search_for_one_bad_sector_is_not_a_failing_disk(new_cluster):
+    """The consumer's retries fail until the verification has got there."""
+    cluster, disk = start(new_cluster, (1, 2, 3), **{"segment.bytes": 8 << 20})
+    (path,) = segment_files(cluster[1], "t")
+    disk.fail_reads(path, path.stat().st_size - 20_000, 4096)
+    evict([path])
+    disk.set(read_mb=0.5)
+
+    def has_read():
+        with cluster.leader("t").connect() as connection:
+            return calls.fetch(connection, "t", COUNT - 1)["Records"]
+
+    until("the last batch is read", has_read, pause=0.2)
+    assert "steps back" not in said(cluster[1])
 
 
 @pytest.mark.parametrize("segment", [0, -1], ids=["oldest", "active"])
