@@ -107,7 +107,7 @@ class Run:
         for node in self.faults.unharmed([*self.cluster,
                                           *self.standby.cluster]):
             assert (node.alive() or not node.process
-                    or self.faults.has_refused_sector(node)), (
+                    or self.faults.has_refused(node)), (
                 f"the broker in {node.folder} has ended with status "
                 f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
@@ -432,7 +432,8 @@ class Run:
             fail_with(f"STANDSTILL while {sickness}", progress.problems)
             self.fail_for(progress.skipped())
         self.say(f"clients made progress while {sickness}; that took "
-                 f"{time.time() - progress.since:.0f} s")
+                 f"{time.time() - progress.since:.0f} s"
+                 + "".join(f"; at last {it}" for it in progress.slowest[:3]))
 
     def resume_producers(self):
         for producer in self.producers:

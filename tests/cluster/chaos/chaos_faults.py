@@ -230,7 +230,7 @@ class Faults:
         def restart():
             # A broker that has only just started has no handler yet.
             assert (node.ended(120) in (0, -15)
-                    or self.has_refused_sector(node)), node.told()
+                    or self.has_refused(node)), node.told()
             node.spawn()
 
         self.begin(name, node.id, [node], restart)
@@ -374,6 +374,12 @@ class Faults:
     def has_refused_sector(self, node):
         return (node is self.bad_disk and not node.alive()
                 and folders.unreadable_file(node))
+
+    def has_refused(self, node):
+        """Whether it has ended with a refusal that follow_remedy() handles."""
+        return self.has_refused_sector(node) or (
+            node is self.bad_disk and self.may_refuse and not node.alive()
+            and node.process.returncode > 0)
 
     def give_up_file(self, node, path):
         """Each bad file costs a start, so the others soon become readable."""

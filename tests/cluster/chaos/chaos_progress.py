@@ -57,7 +57,7 @@ class Progress:
         self.owed = {(producer.name, lane) for producer in run.producers
                      for lane in producer.lanes if lane in lanes}
         self.reader = Witness(run.cluster, self.starts)
-        self.problems = []
+        self.problems, self.slowest = [], []
 
     def close(self):
         for fetcher in self.reader.fetchers:
@@ -79,7 +79,7 @@ class Progress:
         for producer in self.run.producers:
             producer.probe(lane for name, lane in missing
                            if name == producer.name)
-        self.problems = [
+        self.slowest, self.problems = self.problems, [
             *(f"{topic.name}: its pipeline commits nothing"
               for topic, count in self.outputs.items()
               if len(self.run.witness.stored([topic])) == count),
