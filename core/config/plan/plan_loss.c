@@ -33,7 +33,6 @@ struct loss_job {
     const struct look_partition *log;
     struct disk *segments_disk;
     struct peek peek;
-    int32_t partition;
     int64_t records_max;
     int64_t from;
     int64_t to;
@@ -497,7 +496,6 @@ void plan_loss_count(const struct plan_look *look,
     for (int32_t i = 0; i < count; i++) {
         struct loss_job job = {
             .log = &used->partitions[i],
-            .partition = i,
             .log_end = logs == NULL ? 0 : logs[i].log_end,
             .segments_disk = shares > LOSS_LEADER_PARTITIONS_MAX
                                  ? used->partitions[i].nearest

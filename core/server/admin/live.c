@@ -154,6 +154,8 @@ static void live_disks(struct admin_call *call)
         JSON_NULL_IF(usable > INT64_MAX,
                      JSON_NUMBER("copy_room_bytes",
                                  volume_copy_room(disk, options->data_folder))),
+        JSON_NUMBER("headroom_bytes",
+                    volume_headroom(disk, options->data_folder)),
         JSON_BOOL("full", usable < options->reserve_bytes));
     admin_done(call);
 }

@@ -83,7 +83,8 @@ void exchange_set_default_id(const char *id);
 #define EXCHANGE_TURNED_AWAY                                                   \
     "a broker does that at limits.connections, limits.connections_per_ip or "  \
     "ulimit -n, and while it waits for its cluster; a proxy does it when its " \
-    "broker is down. See the broker's log, or run `tidemark cluster status "   \
+    "broker is down; so may a port that is not for Kafka. See the broker's "   \
+    "log, or run `tidemark cluster status "                                    \
     "--data FOLDER` on its machine"
 
 #endif

@@ -44,6 +44,12 @@ static enum err balancing_plan(struct cluster_verb *job, struct balancing *b)
                 "broker %d is %s: balance when it is back or has left",
                 broker->id, broker->is_leaving ? "leaving" : "down");
         }
+        if (brokers_has_stepped_back(brokers, broker->id)) {
+            return why_set(&job->cli.why, ERR_INVALID,
+                           "broker %d has stepped back because of its disk: "
+                           "balance when it is back or has left",
+                           broker->id);
+        }
         plan->brokers[plan->brokers_count++] =
             (struct balance_broker){.id = broker->id, .rack = broker->rack};
     }

@@ -163,16 +163,17 @@ static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
     const struct party *party = arg;
     struct cluster_view *view = &job->view;
     struct cluster_left left = {0};
+    const char *obstacle = join_find_absent(party, view);
 
     for (size_t i = 0; i < view->partitions_count; i++) {
         if (join_awaits(party, view->state.brokers, &view->partitions[i])) {
             cluster_left_add(&left, view, &view->partitions[i]);
         }
     }
-    left.obstacle = join_find_absent(party, view);
-    if (left.obstacle == NULL && left.partitions > 0) {
-        left.obstacle = join_find_stepped_back(party, view);
+    if (obstacle == NULL && left.partitions > 0) {
+        obstacle = join_find_stepped_back(party, view);
     }
+    left.obstacle = obstacle != NULL ? obstacle : left.obstacle;
     if (!view->has_peers || view->controller < 0) {
         left.obstacle = view->has_peers
                             ? "there is no controller"
@@ -546,7 +547,7 @@ static enum err leave_run(struct cluster_verb *job, struct party *party)
     leave_print_plan(job, &plan);
     if (!args_has(job->cli.args, "force")) {
         err = cluster_room_check(&plan.room,
-                                 "; or let another broker join first. With "
+                                 ". Another broker may also join first. With "
                                  "--force, the moves start and wait for room",
                                  &job->cli.why);
     }

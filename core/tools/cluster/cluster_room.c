@@ -55,23 +55,26 @@ int64_t cluster_room_add(struct cluster_room *room,
     return room->copied_bytes - before;
 }
 
-/* -1: unknown. */
-static int64_t room_of(const struct cluster_room *room, int32_t place)
+static struct cluster_disk room_disk(const struct cluster_room *room,
+                                     int32_t place)
 {
     const struct cluster_view *view = room->view;
 
-    return cluster_view_copy_room(view, view->state.brokers->items[place].id);
+    return cluster_view_disk(view, view->state.brokers->items[place].id);
 }
 
 /* The replicas that move away make room for those that arrive. */
 static int64_t room_lacking(const struct cluster_room *room, int32_t place)
 {
     const struct cluster_room_broker *sums = &room->brokers[place];
-    int64_t left = room_of(room, place);
+    struct cluster_disk disk = room_disk(room, place);
 
-    return left < 0
-               ? 0
-               : MAX(sums->copied_bytes - sums->freed_bytes - left, (int64_t)0);
+    if (disk.room_bytes < 0 || sums->copied_bytes == 0) {
+        return 0;
+    }
+    return MAX(sums->copied_bytes + disk.owed_bytes - sums->freed_bytes -
+                   disk.room_bytes,
+               (int64_t)0);
 }
 
 static void room_print_line(const struct cluster_room *room, int32_t place)
@@ -88,9 +91,9 @@ static void room_print_line(const struct cluster_room *room, int32_t place)
     if (sums->freed_bytes > 0) {
         printf(" frees %s", units_size_about(arena, sums->freed_bytes));
     }
-    if (sums->copied_bytes > 0 && room_of(room, place) >= 0) {
+    if (sums->copied_bytes > 0 && room_disk(room, place).room_bytes >= 0) {
         printf(", and has room for %s",
-               units_size_about(arena, room_of(room, place)));
+               units_size_about(arena, room_disk(room, place).room_bytes));
     }
     if (lacking > 0) {
         printf(": it lacks %s", units_size_about(arena, lacking));
@@ -131,7 +134,8 @@ struct str cluster_room_json(const struct cluster_room *room)
                          NULL, JSON_NUMBER("broker", brokers->items[i].id),
                          JSON_NUMBER("copied_bytes", sums->copied_bytes),
                          JSON_NUMBER("freed_bytes", sums->freed_bytes),
-                         JSON_NUMBER_OR_NULL("room_bytes", room_of(room, i)),
+                         JSON_NUMBER_OR_NULL("room_bytes",
+                                             room_disk(room, i).room_bytes),
                          JSON_NUMBER("lacking_bytes", room_lacking(room, i))));
         }
     }
@@ -154,10 +158,12 @@ enum err cluster_room_check(const struct cluster_room *room, const char *more,
             ids[count++] = brokers->items[i].id;
         }
     }
-    return count == 0 ? ERR_NONE
-                      : why_set(why, ERR_FULL,
-                                "the replicas do not fit on broker%s %s: "
-                                "enlarge the volumes, or free space%s",
-                                count == 1 ? "" : "s",
-                                print_ids(arena, ids, count).ptr, more);
+    return count == 0
+               ? ERR_NONE
+               : why_set(why, ERR_FULL,
+                         "the replicas do not fit on broker%s %s: "
+                         "free space or enlarge %s%s",
+                         count == 1 ? "" : "s",
+                         print_ids(arena, ids, count).ptr,
+                         count == 1 ? "its volume" : "their volumes", more);
 }

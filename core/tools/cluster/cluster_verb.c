@@ -185,7 +185,7 @@ void cluster_left_add(struct cluster_left *left,
     for (int32_t i = 0; i < topic_partition_target_count(p->is); i++) {
         int32_t id = p->is->replicas[i];
         int64_t bytes = cluster_room_to_copy(p, id);
-        int64_t room = cluster_view_copy_room(view, id);
+        int64_t room = cluster_view_disk(view, id).room_bytes;
 
         left->bytes += bytes;
         if (room >= 0 && room < MIN(bytes, (int64_t)JOB_UPDATE_BYTES) &&

@@ -152,8 +152,11 @@ static void view_take_room(void *arg, const struct jsontree *row,
 
     (void)text;
     if (broker != NULL) {
-        view->copy_rooms[broker - brokers->items] =
-            jsontree_number(row, "copy_room_bytes");
+        view->disks[broker - brokers->items] = (struct cluster_disk){
+            .room_bytes = jsontree_number(row, "copy_room_bytes"),
+            .owed_bytes = MAX(jsontree_number(row, "headroom_bytes") -
+                                  jsontree_number(row, "free_bytes"),
+                              INT64_C(0))};
     }
 }
 
@@ -161,10 +164,10 @@ void cluster_view_measure(struct cluster_view *view)
 {
     int32_t count = view->state.brokers->count;
 
-    view->copy_rooms =
-        arena_array(&view->arena, (size_t)count, sizeof(int64_t));
+    view->disks =
+        arena_array(&view->arena, (size_t)count, sizeof(*view->disks));
     for (int32_t i = 0; i < count; i++) {
-        view->copy_rooms[i] = -1;
+        view->disks[i].room_bytes = -1;
     }
     (void)!ask(view->folder, STR_LIT("{\"verb\":\"live.partitions\"}"),
                view_take_size, view, NULL);
@@ -172,13 +175,14 @@ void cluster_view_measure(struct cluster_view *view)
                view_take_room, view, NULL);
 }
 
-int64_t cluster_view_copy_room(const struct cluster_view *view, int32_t id)
+struct cluster_disk cluster_view_disk(const struct cluster_view *view,
+                                      int32_t id)
 {
     const struct broker *broker = brokers_find(view->state.brokers, id);
 
-    return broker == NULL || view->copy_rooms == NULL
-               ? -1
-               : view->copy_rooms[broker - view->state.brokers->items];
+    return broker == NULL || view->disks == NULL
+               ? (struct cluster_disk){.room_bytes = -1}
+               : view->disks[broker - view->state.brokers->items];
 }
 
 void cluster_view_close(struct cluster_view *view)

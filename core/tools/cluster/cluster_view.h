@@ -29,6 +29,11 @@ struct cluster_partition {
 };
 
 /* Zero with a folder is valid. */
+struct cluster_disk {
+    int64_t room_bytes; /* that moves may still write; -1: unknown */
+    int64_t owed_bytes; /* that must be freed before there is any room */
+};
+
 struct cluster_view {
     const char *folder; /* borrowed */
     bool is_loaded;     /* the state and the partitions are there */
@@ -42,8 +47,8 @@ struct cluster_view {
     struct state state;
     struct cluster_partition *partitions; /* sorted; without lanes */
     size_t partitions_count;
-    int64_t *copy_rooms; /* private */
-    struct arena arena;  /* until the next read; callers may use it */
+    struct cluster_disk *disks; /* private */
+    struct arena arena;         /* until the next read; callers may use it */
 };
 
 /* Reads the view, or replaces it. After an error it may still be loaded, with
@@ -53,8 +58,8 @@ MUST_USE enum err cluster_view_read(struct cluster_view *view, struct why *why);
 /* Asks all brokers for the sizes of partitions, and for their free space.
  * Unknown sizes stay 0. */
 void cluster_view_measure(struct cluster_view *view);
-/* The bytes that moves may still write to this broker; -1: unknown. */
-int64_t cluster_view_copy_room(const struct cluster_view *view, int32_t id);
+struct cluster_disk cluster_view_disk(const struct cluster_view *view,
+                                      int32_t id);
 void cluster_view_close(struct cluster_view *view);
 
 /* All false if the broker is not in the quorum. */

@@ -97,6 +97,20 @@ def test_a_leave_that_does_not_fit_is_refused_waits_and_is_taken_back(
     assert len(cluster.read("big", 1)) == 24
 
 
+def test_the_lack_includes_the_space_that_copying_leaves_free(new_cluster):
+    cluster = new_cluster(4)
+    volumes, one = start(cluster), cluster[1]
+    place(cluster, "t", [4, 1, 2])
+    write(cluster, "t", 4)
+    fill(volumes[3], but=HEADROOM - 4 * MIB)
+    leave = "cluster", "leave", 4, "--dry-run"
+    (plan,) = rows(one, *leave, status=1)
+    lacking = sum(row["lacking_bytes"] for row in plan["disks"])
+    filler = volumes[3].seen / "filler"
+    os.truncate(filler, filler.stat().st_size - lacking - MIB)
+    run(one, *leave)
+
+
 def test_a_move_continues_when_there_is_room_and_members_never_wait(
         new_cluster):
     cluster = new_cluster()
@@ -114,6 +128,8 @@ def test_a_move_continues_when_there_is_room_and_members_never_wait(
     problem = wait_problem(one, "no_room")
     assert "1 moving partition waits" in problem["text"]
     assert "`tidemark cluster balance --cancel`" in problem["remedy"]
+    assert "a disk lacks room" in run(
+        one, "cluster", "join", 2, "--timeout", "1s", status=1).stderr
     run(one, "cluster", "balance", "--cancel", "--yes")
     wait_clean(one)
 
@@ -314,11 +330,15 @@ def test_a_fast_producer_leaves_the_reserve_and_trims_end_it(new_cluster):
     cluster.create("t", 3)
     for volume in volumes.values():
         fill(volume, but=RESERVE + 20 * MIB)
-    subprocess.run(
-        ["kcat", "-P", "-b", one.bootstrap, "-t", "t", "-X", "acks=1", "-X",
-         "retries=0", "-X", "message.timeout.ms=5000"],
-        input=(b"x" * 999 + b"\n") * 80_000, capture_output=True, check=False)
-    wait_problem(one, "full")
+
+    def has_filled():
+        subprocess.run(
+            ["kcat", "-P", "-b", one.bootstrap, "-t", "t", "-X", "acks=1", "-X",
+             "retries=0", "-X", "message.timeout.ms=5000"],
+            input=(b"x" * 999 + b"\n") * 80_000, capture_output=True,
+            check=False)
+        return any(p.get("cause") == "full" for p in status(one)["problem"])
+    until("a disk is full", has_filled)
     assert min(volume.left() for volume in volumes.values()) > RESERVE - MIB
 
     def trim_as_told():

@@ -123,6 +123,8 @@ def test_a_full_disk_steps_back_before_any_write_waits(new_cluster):
     wait_stepped_back(good, {1: "full"})
     wait_roles(good, sick, set(), set())
     cluster.produce("t", [b"meanwhile"])
+    assert "broker 1 has stepped back" in good.cli(
+        "cluster", "balance", "--yes", status=1).stderr
     good.stop()  # its meta.db must give the same state
     cluster.start(good)
     assert stepped_back(good) == {1: "full"}
@@ -144,6 +146,6 @@ def test_a_disk_that_keeps_failing_reads_steps_back(new_cluster):
         time.sleep(1)
         assert consume(cluster, topic, COUNT) == ALL
     wait_stepped_back(cluster[2], {1: "failing"})
-    assert roles(cluster[2], cluster[1]) == (set(), set())
+    wait_roles(cluster[2], cluster[1], set(), set())
     wait_stepped_back(cluster[2], {})
     cluster.wait_in_sync()
