@@ -299,7 +299,9 @@ struct replica_stats {
     int64_t bytes;        /* of its .log files */
     int64_t newest_at_ms; /* the timestamp of its newest record */
     int64_t last_read_at_ms;
-    int64_t opened_end;  /* the high watermark when the log was opened */
+    /* The log's end when it was opened, or when it last followed. Clients may
+     * have read the records below it without this broker's knowledge. */
+    int64_t opened_end;
     int64_t lowest_read; /* the lowest offset that a client was sent */
     int64_t markers_end; /* log_markers_end() */
 };

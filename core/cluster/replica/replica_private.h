@@ -54,7 +54,7 @@ struct replica {
     struct loop *loop;
     struct env *env;
     struct log *log;
-    int64_t opened_end; /* the log's end at first */
+    _Atomic int64_t opened_end; /* see struct replica_stats */
     struct producer_state producers;
     struct replica_core core;
     struct replication *replication; /* NULL: see struct replica_options */

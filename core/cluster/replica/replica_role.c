@@ -69,6 +69,11 @@ static void replica_publish(struct replica *replica)
     if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
         atomic_store(&replica->leads, true);
     }
+    if (core->role == REPLICA_FOLLOWER) {
+        atomic_store_explicit(&replica->opened_end,
+                              log_end_offset(replica->log),
+                              memory_order_relaxed);
+    }
     replica_publish_serving(replica);
     if (is_news) {
         replica_tell(replica);

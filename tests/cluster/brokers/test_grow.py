@@ -143,6 +143,16 @@ def test_a_growth_can_be_given_up(new_cluster):
     assert not status(one, 0)["problem"]
 
 
+def test_the_last_broker_does_not_doubt_reads_at_a_former_leader(new_cluster):
+    one, two = cluster = new_cluster(2).start()
+    place(cluster, "t", [2, 1])
+    cluster.produce("t", [b"a", b"b"])
+    assert len(cluster.read("t")) == 2
+    commit(cluster, "t", 2)
+    one.cli("cluster", "leave", two.id, "--yes", "--force")
+    one.cli("doctor", "--server", one.bootstrap, "--data", one.data)
+
+
 def interrupt_at_the_bar(node, *args):
     """Says yes on a terminal, then presses Ctrl-C; returns the screen."""
     ours, theirs = pty.openpty()
