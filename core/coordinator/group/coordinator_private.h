@@ -172,6 +172,9 @@ void coordinator_mixed_leave(struct hosted *hosted,
 /* eviction.c */
 /* Removes the members that took their positions before a cut. */
 void eviction_run(struct coordinator *coordinator);
+/* After each command: follows a cut, and logs a commit that was ignored. */
+void eviction_note(struct coordinator *coordinator,
+                   const struct state_result *result);
 
 /* group_refresh.c */
 /* Sets coordinator->context, and follows the metadata through its watch. */

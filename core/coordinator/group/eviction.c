@@ -65,3 +65,19 @@ void eviction_run(struct coordinator *coordinator)
         }
     }
 }
+
+void eviction_note(struct coordinator *coordinator,
+                   const struct state_result *result)
+{
+    if (result->groups_cut) {
+        eviction_run(coordinator);
+    }
+    if (result->stale_group.len > 0 && coordinator_is_active(coordinator)) {
+        trace_gated(&coordinator->failures, env_now_ms(coordinator->env),
+                    COORDINATOR_LINES_A_SECOND,
+                    "ignored a commit of group \"%.*s\", because its offset "
+                    "belongs to records that are lost; if this repeats, "
+                    "restart its consumers",
+                    STR_ARG(result->stale_group));
+    }
+}

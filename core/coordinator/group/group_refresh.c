@@ -166,9 +166,7 @@ static void group_refresh_note(struct controller_watch *watch,
         container_of(watch, struct coordinator, watch);
     struct group_refresh *refresh = &coordinator->refresh;
 
-    if (result->groups_cut) {
-        eviction_run(coordinator);
-    }
+    eviction_note(coordinator, result);
     if (coordinator->consumer_groups == 0 ||
         !group_refresh_concerns_groups(result)) {
         return;

@@ -302,8 +302,9 @@ static bool cuts_keeps_members(const struct stored_group *group,
            offset->progress.generation == group->generation;
 }
 
-bool cuts_is_stale(const struct state *state, const struct offset_place *place,
-                   const struct offset *commit)
+static bool cuts_is_stale(const struct state *state,
+                          const struct offset_place *place,
+                          const struct offset *commit)
 {
     const struct offset *last = offsets_find(&state->offsets, place->group_id,
                                              place->topic_id, place->partition);
@@ -330,6 +331,18 @@ bool cuts_is_stale(const struct state *state, const struct offset_place *place,
            commit->offset == last->progress.cut_from &&
            commit->committed_at_ms - CUTS_LATE_COMMIT_MS <
                last->committed_at_ms;
+}
+
+bool cuts_ignore(struct state_step *step, const struct offset_place *place,
+                 const struct offset *commit)
+{
+    bool is_stale = cuts_is_stale(step->state, place, commit);
+
+    if (is_stale) {
+        step->result->stale_group =
+            arena_str(&step->result->arena, place->group_id);
+    }
+    return is_stale;
 }
 
 bool cuts_has_old_members(const struct state *state,

@@ -62,9 +62,10 @@ struct cut_positions cuts_find(const struct state *state, struct cut *cuts,
 void cuts_apply(struct state_step *step, struct cut_positions positions,
                 struct str source, int64_t at_ms);
 
-/* Whether a reader commits a position in the lost history. */
-bool cuts_is_stale(const struct state *state, const struct offset_place *place,
-                   const struct offset *commit);
+/* Whether a reader commits a position in the lost history. The step's result
+ * then names its group. */
+bool cuts_ignore(struct state_step *step, const struct offset_place *place,
+                 const struct offset *commit);
 /* Whether the group's members took their positions before a cut, and may not
  * notice it. They must join again. */
 bool cuts_has_old_members(const struct state *state,

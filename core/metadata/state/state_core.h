@@ -142,8 +142,9 @@ struct state_result {
     /* Of change_queues, until the next command; and the broker that sent it. */
     struct command_change_queues queues;
     int32_t queues_leader;
-    bool queues_reset; /* or deleted */
-    bool groups_cut;   /* see cuts_has_old_members() */
+    bool queues_reset;      /* or deleted */
+    bool groups_cut;        /* see cuts_has_old_members() */
+    struct str stale_group; /* the last one whose commit cuts_ignore() took */
     bool auth_changed;
     bool defaults_changed;
     bool plugins_changed;

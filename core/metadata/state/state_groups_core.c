@@ -137,7 +137,7 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
         return ERR_POLICY_VIOLATION; /* the group keeps its own offset */
     }
     if (!is_copied && !commit->is_reset &&
-        cuts_is_stale(state, &place, &value)) {
+        cuts_ignore(commit->step, &place, &value)) {
         return ERR_NONE; /* an error would stop many consumers */
     }
     if (commit->correcting.rows != NULL) {

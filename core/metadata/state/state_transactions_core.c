@@ -188,7 +188,7 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .topic_id = topic->id,
                                   .topic_name = topic->name,
                                   .partition = offset->partition.index};
-    if (cuts_is_stale(step->state, &place, &value)) {
+    if (cuts_ignore(step, &place, &value)) {
         (void)state_commit_checkpoint(step->state, offset, step->rows);
         return;
     }

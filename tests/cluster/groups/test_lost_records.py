@@ -187,6 +187,7 @@ def test_a_second_election_keeps_valid_commits_valid(new_cluster):
     for epoch, offset in (lost_epoch, 4), (new_epoch, 8):
         commit(cluster.controller(), "g", "t", 8, epoch=epoch)
         assert stored(cluster.controller(), "g", "t")[0] == offset
+    cluster.controller().wait_says('ignored a commit of group "g"')
 
 
 @pytest.mark.slow
