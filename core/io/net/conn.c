@@ -489,6 +489,7 @@ void conn_start(struct net_loop *net_loop, int fd, uint32_t listener,
     conn->active_ms = conn_now(conn);
     conn->opened_ms = conn_now(conn);
     conn->opened_at_ms = env_wall_ms(net_loop->env);
+    conn->last_request_at_ms = -1;
     conn->id = net_loop->opened++ * net_loop->net->loops_count +
                loop_index(net_loop->loop) + 1;
     conn->number = roster_add(&net_loop->roster, conn);

@@ -45,14 +45,6 @@ void conn_forget_client(struct conn *conn)
     conn_set_software(conn, STR_NULL, STR_NULL);
 }
 
-/* By the wall clock; -1: none has come. The same whenever it is asked. */
-static int64_t conn_last_request_at_ms(const struct conn *conn)
-{
-    return conn->request_count == 0
-               ? -1
-               : conn->opened_at_ms + conn->requested_ms - conn->opened_ms;
-}
-
 static void conn_describe(const struct conn *conn, struct arena *arena,
                           struct net_connection *out)
 {
@@ -68,7 +60,7 @@ static void conn_describe(const struct conn *conn, struct arena *arena,
         .mechanism = conn->mechanism,
         .is_tls = conn_is_tls(conn),
         .requests = conn->request_count,
-        .last_request_at_ms = conn_last_request_at_ms(conn)};
+        .last_request_at_ms = conn->last_request_at_ms};
 }
 
 /* On the loop that is asked. */

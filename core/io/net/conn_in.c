@@ -181,7 +181,7 @@ static struct request *conn_in_new_request(struct conn *conn, uint8_t *frame,
     }
     list_push(&conn->requests, &request->node);
     conn->request_count++;
-    conn->requested_ms = request->begun_ms;
+    conn->last_request_at_ms = env_wall_ms(conn->net_loop->env);
     conn->running++;
     conn->net_loop->running++;
     conn->running_alone += overlaps ? 0 : 1;

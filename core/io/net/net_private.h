@@ -102,7 +102,7 @@ struct conn {
     uint64_t half_bytes;
     int64_t opened_ms;
     int64_t opened_at_ms;         /* wall clock */
-    int64_t requested_ms;         /* when the last request came */
+    int64_t last_request_at_ms;   /* wall clock; -1: none has come */
     uint64_t request_count;       /* so many requests have come */
     uint64_t login_request_count; /* of those, until the first login */
     uint64_t id;
