@@ -9,6 +9,7 @@
 #include "cluster/controller/metadata_files.h"
 #include "cluster/rpc/mesh.h"
 #include "cluster/controller/intake.h"
+#include "io/loop/read_errors.h"
 
 enum {
     TRAILING_BYTES_MAX = 64 << 20, /* of entries kept below a checkpoint */
@@ -340,6 +341,8 @@ static enum err controller_open_quorum(struct controller *controller,
     arena_reset(&arena);
     if (err == ERR_DAMAGED) {
         controller_note_damage(controller, METADATA_ALL);
+    } else if (err == ERR_DISK && read_errors_are_cause(why)) {
+        controller_note_damage(controller, METADATA_UNREADABLE);
     }
     if (err != ERR_NONE) {
         return err;

@@ -111,6 +111,10 @@ struct str metadata_files_remedy(struct env *env, const char *data_folder,
             "recover` instead.",
             metadata_commands(env, folder, count, arena));
     }
+    if (damage == METADATA_UNREADABLE) {
+        return STR_LIT("If the error stays, replace that file by a copy from "
+                       "`ddrescue`, and start the broker again.");
+    }
     return arena_printf(
         arena,
         "Keep log/: it has the records. This command says what may be lost, "

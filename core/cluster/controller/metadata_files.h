@@ -10,8 +10,9 @@
 #include "io/loop/env.h"
 
 enum metadata_damage {
-    METADATA_TABLES, /* only meta.db is damaged */
-    METADATA_ALL,    /* quorum/ is damaged too, or does not fit meta.db */
+    METADATA_TABLES,     /* only meta.db is damaged */
+    METADATA_ALL,        /* quorum/ is damaged too, or does not fit meta.db */
+    METADATA_UNREADABLE, /* a file of quorum/ has a bad sector */
 };
 
 /* Tells the operator of a stopped broker what to do, in several lines. The

@@ -9,6 +9,9 @@
 #include "cluster/quorum/quorum.h"
 #include "cluster/quorum/storage_private.h"
 
+#include <errno.h>
+#include <string.h>
+
 static void storage_log_failed(void *arg, const struct why *why)
 {
     storage_fail(arg, why);
@@ -150,6 +153,11 @@ static enum err storage_scan_range(struct storage *storage,
 
     err = log_read(storage->log, (int64_t)before + 1, STORAGE_READ_BYTES, true,
                    &range);
+    if (err == ERR_DISK) {
+        return why_set(why, err, "could not read \"%s/log\" at entry %llu: %s",
+                       storage->folder, (unsigned long long)before + 1,
+                       strerror(EIO));
+    }
     if (err != ERR_NONE || range.bytes == 0) {
         return why_set(why, err == ERR_NONE ? ERR_DAMAGED : err,
                        "could not read entry %llu from \"%s/log\"",

@@ -21,7 +21,7 @@ static enum err storage_read_range(struct storage *storage,
 
     if (err != ERR_NONE || range.bytes == 0) {
         return why_set(why, err == ERR_NONE ? ERR_NOT_FOUND : err,
-                       "could not read entry %llu",
+                       "could not read entry %llu of the metadata log",
                        (unsigned long long)want.first);
     }
     into = arena_raw(arena, range.bytes);

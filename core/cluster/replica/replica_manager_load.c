@@ -15,10 +15,10 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "cluster/replica/replica_private.h"
+#include "io/loop/read_errors.h"
 #include "storage/files/names.h"
 #include "storage/log/log_change.h"
 
-#include <errno.h>
 #include <string.h>
 
 enum {
@@ -231,8 +231,7 @@ static void load_add_remedy(struct opening *part)
 {
     struct why cause = part->why;
 
-    if (strstr(cause.text, "could not read \"") != NULL &&
-        strstr(cause.text, strerror(EIO)) != NULL) {
+    if (read_errors_are_cause(&cause)) {
         (void)why_set(&part->why, part->err, "%s. If the error stays%s",
                       cause.text,
                       part->has_copies

@@ -5,7 +5,9 @@
 #include "base/must.h"
 #include "io/loop/mail.h"
 
+#include <errno.h>
 #include <pthread.h>
+#include <string.h>
 
 struct read_error {
     struct mail mail;
@@ -53,4 +55,10 @@ void read_errors_note(const char *path, const char *text)
         mail_send(read_errors_loop, &error->mail);
     }
     must(pthread_mutex_unlock(&read_errors_lock) == 0);
+}
+
+bool read_errors_are_cause(const struct why *why)
+{
+    return strstr(why->text, "could not read \"") != NULL &&
+           strstr(why->text, strerror(EIO)) != NULL;
 }

@@ -4,6 +4,8 @@
 #ifndef RUN_READ_ERRORS_H
 #define RUN_READ_ERRORS_H
 
+#include "base/why.h"
+
 struct loop;
 
 /* path, text: borrowed for the call. */
@@ -13,5 +15,8 @@ typedef void (*read_errors_cb)(void *arg, const char *path, const char *text);
 void read_errors_watch(struct loop *loop, read_errors_cb heard, void *arg);
 /* Any thread. text: the whole sentence for the operator. */
 void read_errors_note(const char *path, const char *text);
+
+/* Whether an operation failed because a read met a bad sector. */
+bool read_errors_are_cause(const struct why *why);
 
 #endif

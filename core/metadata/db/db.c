@@ -105,6 +105,11 @@ enum err db_error(struct db *db, int rc, const char *what, struct why *why)
         access(db->path, W_OK) == 0) {
         rc = SQLITE_CORRUPT;
     }
+    /* A bad sector. SQLite itself reports it so only during a statement. */
+    if (db->sql != NULL &&
+        sqlite3_extended_errcode(db->sql) == SQLITE_IOERR_CORRUPTFS) {
+        rc = SQLITE_CORRUPT;
+    }
     return why_set(why, db_code(rc), "%s \"%s\": %s", what, db->path, text);
 }
 

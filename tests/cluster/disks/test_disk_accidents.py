@@ -5,7 +5,8 @@ import time
 import confluent_kafka
 import pytest
 from damage import ALL, COUNT, consume, fill, segment_files, wait_whole
-from folders import said
+from folders import follow_remedy, remedy, said
+from metadata import commit_large_offsets, equal_tables
 from placing import moves, place, reassign
 from sick_disks import start_with_disks, wait_stepped_back
 from slow import blocking
@@ -137,14 +138,22 @@ def test_a_broker_catches_up_from_a_controller_with_a_bad_sector(three):
     sick = cluster.controller()
     late = cluster.others(sick)[0]
     late.stop()
-    for number in range(5):
-        cluster.create(f"t{number}", factor=2)
+    topic = cluster.create("read", partitions=12, factor=2)
+    for _ in range(7):  # a controller keeps the newest 4 MiB in memory
+        commit_large_offsets(sick, topic)
     time.sleep(TRUSTED_S)
     for path in sick.data.glob("quorum/**/*.log"):
-        disks[sick.id].fail_reads(path, 0, 4096)
+        disks[sick.id].fail_reads(path, 204_800, 4096)
     restart(late, disks)
     cluster.produce(cluster.create("t", factor=2), [b"v"])
-    assert disks[sick.id].failed_reads() > 0
+    sick.process.wait(60)
+    assert "Input/output error" in said(sick) and remedy(sick)
+    sick.spawn(**disks[sick.id].env)
+    sick.process.wait(60)
+    follow_remedy(sick)
+    restart(sick, disks)
+    equal_tables(cluster)
+    assert values_of(cluster) == [b"v"]
 
 
 def test_only_the_volume_of_the_partitions_hangs(new_cluster):

@@ -23,17 +23,22 @@ def all_have(cluster, query, rows):
     until(query, lambda: all(cluster[i].sql(query) == rows for i in (1, 2, 3)))
 
 
+def commit_large_offsets(controller, topic):
+    """Adds 750 KiB to the metadata log. The topic has 12 partitions."""
+    with controller.connect() as connection:
+        for group in range(16):
+            connection.call(
+                "OffsetCommit", 7, GroupId=f"g{group}", Topics=[{
+                    "Name": topic, "Partitions": [
+                        {"PartitionIndex": i, "CommittedOffset": group,
+                         "CommittedMetadata": "x" * 4000}
+                        for i in range(12)]}])
+
+
 def commit_until_the_log_is_cut(cluster, topic):
     """The offsets also take more than one chunk of a snapshot."""
     def has_checkpoints():
-        with cluster.controller().connect() as connection:
-            for group in range(16):
-                connection.call(
-                    "OffsetCommit", 7, GroupId=f"g{group}", Topics=[{
-                        "Name": topic, "Partitions": [
-                            {"PartitionIndex": i, "CommittedOffset": group,
-                             "CommittedMetadata": "x" * 4000}
-                            for i in range(12)]}])
+        commit_large_offsets(cluster.controller(), topic)
         return all((n.data / "quorum/checkpoint").exists()
                    for n in cluster.running())
     until("a checkpoint", has_checkpoints, 120)
