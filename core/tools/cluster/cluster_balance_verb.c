@@ -44,12 +44,6 @@ static enum err balancing_plan(struct cluster_verb *job, struct balancing *b)
                 "broker %d is %s: balance when it is back or has left",
                 broker->id, broker->is_leaving ? "leaving" : "down");
         }
-        if (brokers_has_stepped_back(brokers, broker->id)) {
-            return why_set(&job->cli.why, ERR_INVALID,
-                           "broker %d has stepped back because of its disk: "
-                           "balance when it is back or has left",
-                           broker->id);
-        }
         plan->brokers[plan->brokers_count++] =
             (struct balance_broker){.id = broker->id, .rack = broker->rack};
     }
@@ -266,6 +260,22 @@ static enum err balancing_perform(struct cluster_verb *job,
     return err;
 }
 
+static void balancing_print_end(const struct brokers *brokers)
+{
+    bool leaders_are_balanced = true;
+
+    for (int32_t i = 0; i < brokers->count; i++) {
+        if (brokers_has_stepped_back(brokers, brokers->items[i].id)) {
+            printf("Broker %d has stepped back because of its disk. It leads "
+                   "its partitions again when it returns.\n",
+                   brokers->items[i].id);
+            leaders_are_balanced = false;
+        }
+    }
+    puts(leaders_are_balanced ? "The cluster is balanced."
+                              : "The replicas are balanced.");
+}
+
 static enum err balancing_run(struct cluster_verb *job, struct balancing *b)
 {
     enum err err = cluster_view_read(&job->view, &job->cli.why);
@@ -284,7 +294,7 @@ static enum err balancing_run(struct cluster_verb *job, struct balancing *b)
     if (!err && job->is_json) {
         JSON_ROW(stdout, JSON_WORD("kind", "balanced"));
     } else if (!err) {
-        puts("The cluster is balanced.");
+        balancing_print_end(job->view.state.brokers);
     }
     return err;
 }

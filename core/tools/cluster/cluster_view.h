@@ -28,12 +28,12 @@ struct cluster_partition {
     int32_t spare_broker;   /* which has it, if spare_bytes is above 0 */
 };
 
-/* Zero with a folder is valid. */
 struct cluster_disk {
     int64_t room_bytes; /* that moves may still write; -1: unknown */
     int64_t owed_bytes; /* that must be freed before there is any room */
 };
 
+/* Zero with a folder is valid. */
 struct cluster_view {
     const char *folder; /* borrowed */
     bool is_loaded;     /* the state and the partitions are there */

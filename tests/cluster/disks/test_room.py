@@ -14,6 +14,7 @@ from mirrors import setting
 from placing import create_on, moves, place, reassign
 from records import batch
 from reports import rows, status
+from sick_disks import wait_stepped_back
 from volumes import BYTES, RESERVE, MadeUp, fill
 from waiting import BEFORE_TIMERS
 
@@ -109,6 +110,19 @@ def test_the_lack_includes_the_space_that_copying_leaves_free(new_cluster):
     filler = volumes[3].seen / "filler"
     os.truncate(filler, filler.stat().st_size - lacking - MIB)
     run(one, *leave)
+
+
+def test_a_balance_relieves_a_full_disk(new_cluster):
+    cluster = new_cluster()
+    volumes, one = start(cluster), cluster[1]
+    for topic in "abc":
+        create_on(one, topic, [3])
+        write(cluster, topic, 8)
+    fill(volumes[3], but=RESERVE - MIB)
+    wait_stepped_back(one, {3: "full"})
+    run(one, "cluster", "balance", "--yes")
+    wait_stepped_back(one, {})
+    assert [len(cluster.read(topic)) for topic in "abc"] == [8, 8, 8]
 
 
 def test_a_move_continues_when_there_is_room_and_members_never_wait(

@@ -123,8 +123,8 @@ def test_a_full_disk_steps_back_before_any_write_waits(new_cluster):
     wait_stepped_back(good, {1: "full"})
     wait_roles(good, sick, set(), set())
     cluster.produce("t", [b"meanwhile"])
-    assert "broker 1 has stepped back" in good.cli(
-        "cluster", "balance", "--yes", status=1).stderr
+    told = good.cli("cluster", "balance", "--yes").stdout
+    assert "Broker 1 has stepped back" in told and "The cluster is" not in told
     good.stop()  # its meta.db must give the same state
     cluster.start(good)
     assert stepped_back(good) == {1: "full"}
