@@ -263,6 +263,7 @@ static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
     log_damage_lock(log);
     changed = damage_remove(&log->damage.list, from, to);
     if (changed) {
+        log->damage.has_skipped_sectors &= log->damage.list.count > 0;
         log_damage_locate(log);
         log_damage_post(log);
     }

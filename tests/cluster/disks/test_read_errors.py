@@ -73,6 +73,24 @@ def test_the_only_copy_loses_only_the_batch_of_a_bad_sector(new_cluster):
     assert cluster.start().read("t") == ALL
 
 
+def test_an_error_may_pass_after_a_skipped_sector_is_gone(new_cluster):
+    cluster, disk = start(new_cluster, (1,))
+    node = cluster[1]
+    oldest, second, *_ = segment_files(node, "t")
+    disk.fail_reads(oldest, 250_000, 4096)
+    verify(node)
+    node.stop()
+    node.start(**disk.env)
+    with node.connect() as connection:
+        calls.delete_records(connection, "t", int(second.stem))
+    until("the damage is gone", lambda: not problems(node, "lost"))
+    disk.fail_reads(second, 250_000, 4096)
+    verify(node)
+    disk.mend()
+    until("it is read", lambda: not node.cli(
+        "cluster", "verify", status=None).returncode)
+
+
 def test_a_sector_that_returns_with_wrong_bytes_is_read_once(new_cluster):
     cluster, disk = start(new_cluster, (1,))
     path = segment_files(cluster[1], "t")[0]
