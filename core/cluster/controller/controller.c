@@ -218,12 +218,15 @@ static void controller_failed(void *arg, const struct why *why)
 {
     struct controller *controller = arg;
     enum meta_fault fault = meta_fault(controller->meta);
+    enum err read_err = controller->quorum == NULL
+                            ? ERR_NONE
+                            : quorum_read_err(controller->quorum);
 
     if (fault == META_DAMAGED) {
         controller_note_damage(controller, METADATA_TABLES);
-    } else if (fault == META_DIFFERS ||
-               (controller->quorum != NULL &&
-                quorum_is_damaged(controller->quorum))) {
+    } else if (read_err == ERR_DISK) {
+        controller_note_damage(controller, METADATA_UNREADABLE);
+    } else if (fault == META_DIFFERS || read_err != ERR_NONE) {
         controller_note_damage(controller, METADATA_ALL);
     }
     controller->options.failed(controller->options.arg, why);

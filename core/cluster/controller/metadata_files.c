@@ -104,11 +104,14 @@ struct str metadata_files_remedy(struct env *env, const char *data_folder,
     if (has_peers) {
         return arena_printf(
             arena,
-            "Keep log/: it has the records. Set the metadata aside with these "
-            "commands, and start the broker again. It gets the metadata from "
-            "the other brokers.\n%s\nThat needs a majority of brokers with "
-            "their metadata. If there is none, see `tidemark help cluster "
+            "%sKeep log/: it has the records. Set the metadata aside with "
+            "these commands, and start the broker again. It gets the metadata "
+            "from the other brokers.\n%s\nThat needs a majority of brokers "
+            "with their metadata. If there is none, see `tidemark help cluster "
             "recover` instead.",
+            damage == METADATA_UNREADABLE
+                ? "Start the broker again. If the error stays, do this:\n"
+                : "",
             metadata_commands(env, folder, count, arena));
     }
     if (damage == METADATA_UNREADABLE) {

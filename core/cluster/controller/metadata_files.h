@@ -12,7 +12,7 @@
 enum metadata_damage {
     METADATA_TABLES,     /* only meta.db is damaged */
     METADATA_ALL,        /* quorum/ is damaged too, or does not fit meta.db */
-    METADATA_UNREADABLE, /* a file of quorum/ has a bad sector */
+    METADATA_UNREADABLE, /* a file of quorum/ could not be read */
 };
 
 /* Tells the operator of a stopped broker what to do, in several lines. The

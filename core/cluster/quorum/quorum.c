@@ -647,9 +647,9 @@ bool quorum_was_clean(const struct quorum *q)
     return storage_was_clean(q->storage);
 }
 
-bool quorum_is_damaged(const struct quorum *q)
+enum err quorum_read_err(const struct quorum *q)
 {
-    return q->is_damaged;
+    return q->read_err;
 }
 
 uint64_t quorum_applied(const struct quorum *q)

@@ -232,8 +232,9 @@ bool quorum_was_clean(const struct quorum *quorum);
 /* Whether the start found a sign that committed entries may be lost. is_alone:
  * no other voter can supply the end of the log. */
 bool quorum_may_lack_entries(const struct quorum *quorum, bool is_alone);
-/* In options.failed: whether the cause is a bad or unreadable entry. */
-bool quorum_is_damaged(const struct quorum *quorum);
+/* In options.failed: why an entry could not be read from the disk; ERR_NONE:
+ * the failure has another cause. */
+enum err quorum_read_err(const struct quorum *quorum);
 /* The last index that was applied, and the log's last. */
 uint64_t quorum_applied(const struct quorum *quorum);
 uint64_t quorum_last(const struct quorum *quorum);

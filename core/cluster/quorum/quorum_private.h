@@ -93,7 +93,7 @@ struct quorum {
     bool started;   /* raft is open */
     bool stepping;  /* inside of step_run() */
     bool broken;
-    bool is_damaged; /* a bad or unreadable entry broke it */
+    enum err read_err; /* of the entry that broke it */
     bool closing;
     bool has_changed;       /* options.on_change is due */
     struct env_timer timer; /* raft's */

@@ -154,9 +154,11 @@ static enum err storage_scan_range(struct storage *storage,
     err = log_read(storage->log, (int64_t)before + 1, STORAGE_READ_BYTES, true,
                    &range);
     if (err == ERR_DISK) {
-        return why_set(why, err, "could not read \"%s/log\" at entry %llu: %s",
-                       storage->folder, (unsigned long long)before + 1,
-                       strerror(EIO));
+        return why_set(
+            why, err, "could not read \"%s/log/%020lld.log\": %s",
+            storage->folder,
+            (long long)log_segment_base(storage->log, (int64_t)before + 1),
+            strerror(EIO));
     }
     if (err != ERR_NONE || range.bytes == 0) {
         return why_set(why, err == ERR_NONE ? ERR_DAMAGED : err,

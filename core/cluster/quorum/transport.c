@@ -90,7 +90,7 @@ static uint32_t transport_send_entries(struct quorum *q, struct arena *arena,
     if (err == ERR_BUSY) {
         got = 0; /* a heartbeat; Raft sends the entries again */
     } else if (err != ERR_NONE) {
-        q->is_damaged = true;
+        q->read_err = err;
         quorum_fail(q, &why);
         return 0;
     }

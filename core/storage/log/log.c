@@ -702,6 +702,16 @@ int64_t log_start_offset(const struct log *log)
     return atomic_load_explicit(&log->view.start, memory_order_acquire);
 }
 
+int64_t log_segment_base(const struct log *log, int64_t offset)
+{
+    uint32_t at = log->segment_count - 1;
+
+    while (at > 0 && log->segments[at]->base > offset) {
+        at--;
+    }
+    return log->segments[at]->base;
+}
+
 void log_pin(struct log *log)
 {
     (void)atomic_fetch_add_explicit(&log->pins, 1, memory_order_relaxed);

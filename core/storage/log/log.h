@@ -231,6 +231,8 @@ int64_t log_end_offset(const struct log *log);
 int64_t log_visible_end(const struct log *log);
 int64_t log_flushed_end(const struct log *log);
 int64_t log_start_offset(const struct log *log);
+/* Owner loop. The base offset of the segment that holds offset. */
+int64_t log_segment_base(const struct log *log, int64_t offset);
 
 /* A stretch of one segment file that a reader may send. */
 struct log_range {

@@ -142,14 +142,15 @@ def test_a_broker_catches_up_from_a_controller_with_a_bad_sector(three):
     for _ in range(7):  # a controller keeps the newest 4 MiB in memory
         commit_large_offsets(sick, topic)
     time.sleep(TRUSTED_S)
-    for path in sick.data.glob("quorum/**/*.log"):
-        disks[sick.id].fail_reads(path, 204_800, 4096)
+    (path,) = sick.data.glob("quorum/log/*.log")
+    disks[sick.id].fail_reads(path, 204_800, 4096)
     restart(late, disks)
     cluster.produce(cluster.create("t", factor=2), [b"v"])
     sick.process.wait(60)
     assert "Input/output error" in said(sick) and remedy(sick)
     sick.spawn(**disks[sick.id].env)
     sick.process.wait(60)
+    assert f'could not read "{path}"' in said(sick).rpartition("tidemark: ")[2]
     follow_remedy(sick)
     restart(sick, disks)
     equal_tables(cluster)
