@@ -218,6 +218,17 @@ def test_a_port_that_is_taken_fails_and_disturbs_nobody(launcher):
     launcher.run("rm", handle)
 
 
+def test_a_new_node_leaves_a_stopped_one_its_port(launcher):
+    """The made-up node has all ports but 2,000."""
+    stopped = launcher.folder / "tidemark.stopped/1"
+    stopped.mkdir(parents=True)
+    (stopped / "port").write_text(
+        "".join(f"{port}\n" for port in range(12_000, 65_536)))
+    for _ in range(2):
+        address, _ = launcher.start()
+        assert int(address.split(":")[1]) < 12_000
+
+
 def test_misuse_has_another_status_than_failure(launcher):
     for args in ((), ("begin",), ("start",), ("start", "one"), *(
             (verb,) for verb in VERBS)):
