@@ -71,15 +71,17 @@ static bool log_space_is_lower(int64_t before, int64_t after)
 bool log_space_note_config(struct log *log, const struct log_config *config)
 {
     const struct log_config *old = &log->config;
+    bool is_lower =
+        log_space_is_lower(old->retention_ms, config->retention_ms) ||
+        log_space_is_lower(old->retention_bytes, config->retention_bytes);
 
-    if (!config->retain ||
-        (old->retain &&
-         !log_space_is_lower(old->retention_ms, config->retention_ms) &&
-         !log_space_is_lower(old->retention_bytes, config->retention_bytes))) {
+    if (!config->retain || (old->retain && !is_lower)) {
         return false;
     }
     log->hurries_until_ms = env_now_ms(log->env) + LOG_SPACE_HURRY_MS;
-    log_space_end_segment(log);
+    if (is_lower) {
+        log_space_end_segment(log);
+    }
     return true;
 }
 
