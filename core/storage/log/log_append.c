@@ -31,7 +31,8 @@
 enum {
     LOG_PARTS_MAX = 256,
     /* A loop appends so much before it asks the disk again, and only a share of
-     * the room: other loops write too. A larger batch asks alone. */
+     * the room and of the reserve: other loops may use that room up meanwhile.
+     * A larger batch asks alone. */
     LOG_ROOM_BYTES = 16 << 20,
     LOG_ROOM_SHARES = 16,
     LOG_ROOM_MS = 1000,
@@ -91,6 +92,23 @@ void log_append_init(struct log *log)
  * for want of space, and that was told. */
 static _Atomic bool log_volume_is_full;
 
+/* The bytes that all logs of the process have accepted, but not yet written.
+ * The volume still counts them as free. */
+static _Atomic int64_t log_unwritten_bytes;
+
+static void log_enqueue(struct log *log, struct log_append *append)
+{
+    log->queued_bytes += append->bytes;
+    (void)atomic_fetch_add(&log_unwritten_bytes, append->bytes);
+    list_push(&log->queue, &append->node);
+}
+
+static void log_note_queue_empty(struct log *log)
+{
+    (void)atomic_fetch_sub(&log_unwritten_bytes, log->queued_bytes);
+    log->queued_bytes = 0;
+}
+
 /* An append was refused. Tells the first; clients retry for as long as it
  * takes. */
 static void log_tell_full(struct log *log)
@@ -120,10 +138,12 @@ static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
 {
     struct env *env = log->env;
     int64_t wanted = MAX((int64_t)bytes, (int64_t)LOG_ROOM_BYTES);
+    int64_t unwritten = atomic_load(&log_unwritten_bytes);
     uint64_t left = disk_free_bytes(env->disk, log->folder);
-    int64_t room =
-        (int64_t)MIN(left, (uint64_t)INT64_MAX) - log->config.reserve_bytes;
-    int64_t share = MIN(room / LOG_ROOM_SHARES, wanted);
+    int64_t room = (int64_t)MIN(left, (uint64_t)INT64_MAX) -
+                   log->config.reserve_bytes - unwritten;
+    int64_t share =
+        MIN(MIN(room, log->config.reserve_bytes) / LOG_ROOM_SHARES, wanted);
 
     env->free_bytes = MIN(MAX(share, (int64_t)bytes), room);
     env->free_until_ms = now_ms + LOG_ROOM_MS;
@@ -238,7 +258,7 @@ void log_append(struct log *log, struct log_append *append)
         log_answer(log, append, err);
     } else {
         log_place(log, append, &batch);
-        list_push(&log->queue, &append->node);
+        log_enqueue(log, append);
     }
     log->task.may_wait = append->from_client;
     env_soon(log->env, &log->task);
@@ -363,8 +383,7 @@ static bool log_must_roll(struct log *log, const struct log_gather *gather,
     return log->must_roll || retain_must_roll(&roll);
 }
 
-/* What was gathered, and what is queued behind it, is not to be written: takes
- * it from there, and answers it, in its order. */
+/* Fails all gathered and queued appends, in their order. */
 static void log_refuse_queue(struct log *log, struct log_gather *gather,
                              enum err err)
 {
@@ -380,7 +399,8 @@ static void log_refuse_queue(struct log *log, struct log_gather *gather,
     while ((node = list_pop(&log->queue)) != NULL) {
         log_answer(log, log_append_of(node), err);
     }
-    /* A duplicate of what came to nothing did so too. */
+    log_note_queue_empty(log);
+    /* A duplicate of a failed append fails too. */
     list_each(answered, &log->answered)
     {
         struct log_append *append = log_append_of(answered);
@@ -575,6 +595,8 @@ static void log_write_queue(struct log *log)
     }
     if (err) {
         log_refuse_queue(log, &gather, err);
+    } else {
+        log_note_queue_empty(log);
     }
     log_write_flush(log); /* of what was written before */
 }
@@ -596,7 +618,7 @@ enum err log_append_now(struct log *log, struct log_append *appends, int count)
 
         must(!batch_header_parse(appends[i].batch, appends[i].bytes, &batch));
         log_place(log, &appends[i], &batch);
-        list_push(&log->queue, &appends[i].node);
+        log_enqueue(log, &appends[i]);
     }
     log_write_queue(log);
     for (int i = 0; i < count; i++) {

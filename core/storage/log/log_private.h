@@ -164,6 +164,7 @@ struct log {
     int64_t next_offset;  /* given */
     struct list queue;    /* log_append.node: not written yet */
     struct list answered; /* log_append.node: done() is due */
+    int64_t queued_bytes;
     struct env_task task;
     struct env_timer flush_timer; /* async: flush_ms */
     int64_t unflushed_records;    /* async: flush_messages */

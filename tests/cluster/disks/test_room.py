@@ -348,7 +348,8 @@ def test_a_fast_producer_leaves_the_reserve_and_trims_end_it(new_cluster):
     def has_filled():
         subprocess.run(
             ["kcat", "-P", "-b", one.bootstrap, "-t", "t", "-X", "acks=1", "-X",
-             "retries=0", "-X", "message.timeout.ms=5000"],
+             "retries=0", "-X", "message.timeout.ms=5000", "-X",
+             "batch.size=100000"],  # two loops may each take the last batch
             input=(b"x" * 999 + b"\n") * 80_000, capture_output=True,
             check=False)
         return any(p.get("cause") == "full" for p in status(one)["problem"])

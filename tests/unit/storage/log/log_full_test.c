@@ -96,6 +96,25 @@ static void log_takes_no_later_batch_before_one_that_the_reserve_kept(void **s)
     one_fini(&one);
 }
 
+static void log_counts_queued_batches_against_the_reserve(void **s)
+{
+    struct together all = {.count = 2};
+    struct one_log one;
+
+    one_init(&one, 3);
+    one.config.reserve_bytes = 50000;
+    one_open(&one, false);
+    (void)one_put(&one, (struct one_batch){.count = 1});
+    leave(&one, 58000);
+    all.list[0] = one_start(&one, nth(0));
+    all.list[1] = one_start(&one, nth(1));
+    simenv_run(one.simenv, append_all, &all);
+    assert_int_equal(all.list[0]->err, ERR_NONE);
+    assert_int_equal(all.list[1]->err, ERR_FULL);
+    one_close(&one);
+    one_fini(&one);
+}
+
 /* The disk is asked once for many batches; a batch that is larger than those
  * together fits as well. */
 static void log_takes_a_batch_of_any_size_that_the_disk_has_room_for(void **s)
@@ -425,6 +444,7 @@ int main(void)
             log_takes_no_later_batch_before_one_that_the_reserve_kept),
         cmocka_unit_test(
             log_takes_a_batch_of_any_size_that_the_disk_has_room_for),
+        cmocka_unit_test(log_counts_queued_batches_against_the_reserve),
         cmocka_unit_test(log_takes_no_later_batch_before_one_that_is_too_large),
         cmocka_unit_test(log_keeps_what_was_written_before_the_disk_was_full),
         cmocka_unit_test(log_flushes_what_was_written_before_the_disk_was_full),
