@@ -241,6 +241,7 @@ static enum err controller_open_meta(struct controller *controller,
         .defaults = &controller->options.topic_defaults,
         .wal_bytes = controller->options.reserve_bytes / 8,
         .on_apply = controller_on_command,
+        .lacks_room = controller_lacks_room,
         .failed = controller_failed,
         .arg = controller};
     const char *folder = controller->options.data_folder;

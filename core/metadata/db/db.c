@@ -748,14 +748,23 @@ static void db_fail(struct db *db)
     db->failed = true;
     db_refuse_checkpoint(db);
     db_end_waits(db, db->err);
-    db->options.failed(db->options.failed_arg, &db->why);
+    db->options.failed(db->options.arg, &db->why);
 }
 
 /* The rows stay in memory, or, at a stop, in the quorum's log alone. */
 static void db_postpone(struct db *db)
 {
+    bool asks_for_room = db->err == ERR_FULL && db->closed == NULL &&
+                         db->options.lacks_room != NULL;
+
     db_refuse_checkpoint(db);
-    db_end_waits(db, db->err);
+    if (asks_for_room) {
+        db->options.lacks_room(db->options.arg);
+    }
+    /* After the first request for room, the next try answers the waits. */
+    if (!asks_for_room || db->postponed == ERR_FULL) {
+        db_end_waits(db, db->err);
+    }
     if (db->closed != NULL) {
         trace(TRACE_WARN, "%s; the next start makes up for it", db->why.text);
         db->failed = true;

@@ -31,7 +31,10 @@ struct db_options {
     uint64_t wal_bytes;
     /* SQLite refused what it must not refuse: the node ends. On the loop. */
     void (*failed)(void *arg, const struct why *why);
-    void *failed_arg;
+    /* Optional. A write found the disk full, and is tried again: frees space
+     * if it can. On the loop. */
+    void (*lacks_room)(void *arg);
+    void *arg; /* of both */
 };
 
 /* Opens or makes the file. Blocks.

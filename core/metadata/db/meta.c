@@ -45,6 +45,15 @@ enum meta_fault meta_fault(const struct meta *meta)
     return meta->fault;
 }
 
+static void meta_db_lacks_room(void *arg)
+{
+    const struct meta_options *options = &((struct meta *)arg)->options;
+
+    if (options->lacks_room != NULL) {
+        options->lacks_room(options->arg);
+    }
+}
+
 static void meta_db_failed(void *arg, const struct why *why)
 {
     struct meta *meta = arg;
@@ -89,7 +98,8 @@ enum err meta_open(struct env *env, const struct meta_options *options,
     struct db_options db_options = {.path = options->path,
                                     .wal_bytes = options->wal_bytes,
                                     .failed = meta_db_failed,
-                                    .failed_arg = meta};
+                                    .lacks_room = meta_db_lacks_room,
+                                    .arg = meta};
     enum err err = db_open(env, &db_options, &meta->db, why);
 
     if (err != ERR_NONE) {

@@ -24,7 +24,8 @@ struct meta_options {
     void (*on_apply)(void *arg, const struct state_result *result);
     /* The node cannot go on: SQLite failed, or a command is from the future. */
     void (*failed)(void *arg, const struct why *why);
-    void *arg; /* of both */
+    void (*lacks_room)(void *arg); /* optional; see struct db_options */
+    void *arg;                     /* of all three */
 };
 
 /* Opens meta.db and reads it. Blocks.

@@ -247,8 +247,6 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
     cluster.create("t", **{"retention.ms": "-1"})
     for _ in range(12):
         cluster.produce("t", [os.urandom(PIECE)], timestamp=1000)
-    for node in cluster:
-        status(node)  # a plan reads meta.db, which may lag behind until then
     for volume in volumes.values():
         fill(volume, but)
     wait_problem(one, "full")
@@ -263,20 +261,39 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
             connection, "t", batch([b"x"]))["ErrorCode"] == 0)
 
 
-def test_a_disk_that_is_too_full_for_meta_db_is_named(new_cluster):
-    cluster = new_cluster()
-    volume, one = start(cluster)[1], cluster[1]
-    with contextlib.closing(sqlite3.connect(one.data / "meta.db")) as db:
+@contextlib.contextmanager
+def meta_db_behind(cluster, node):
+    """Afterwards meta.db lacks a new topic, and needs space to store it."""
+    status(node)  # writes the brokers to meta.db
+    with contextlib.closing(sqlite3.connect(node.data / "meta.db")) as db:
         # An empty WAL must grow, and the lock keeps the topic's rows back.
         until("the WAL is empty", lambda: db.execute(
             "pragma wal_checkpoint(truncate)").fetchone()[0] == 0)
         db.execute("begin immediate")
-        cluster.create("t", 50, node=cluster[2])
-        cluster.produce("t", [os.urandom(PIECE)])
-        one.wait_says("database is locked")
-        with open(volume.seen / "filler", "wb") as file:
-            # So much that nothing which the broker frees makes room.
-            os.posix_fallocate(file.fileno(), 0, BYTES)
+        cluster.create("t", 50, node=list(cluster)[-1],
+                       **{"retention.ms": "-1"})
+        cluster.produce("t", [os.urandom(PIECE)], timestamp=1000)
+        node.wait_says("database is locked")
+        yield
+
+
+def test_meta_db_gets_the_reserve_when_the_disk_is_full(new_cluster):
+    cluster = new_cluster(1)
+    volume, one = start(cluster)[1], cluster[1]
+    with meta_db_behind(cluster, one):
+        fill(volume, but=0)
+    (row,) = rows(one, "topic", "alter", "t", "--config", "retention.ms=1d",
+                  "--dry-run")
+    assert row["freed_bytes"] // PIECE == 1
+
+
+def test_a_disk_that_is_too_full_for_meta_db_is_named(new_cluster):
+    cluster = new_cluster()
+    volume, one = start(cluster)[1], cluster[1]
+    with meta_db_behind(cluster, one), open(volume.seen / "filler",
+                                            "wb") as file:
+        # So much that nothing which the broker frees makes room.
+        os.posix_fallocate(file.fileno(), 0, BYTES)
     one.wait_says("database or disk is full")
     wait_problem(one, "full")
     assert "does not answer" not in str(status(one)["problem"])
