@@ -7,8 +7,8 @@ import calls
 import records
 import slow
 
-# For so long after a write, the broker counts its bytes as cached.
-FRESH_SECONDS = 0.3
+# If more writes follow, the broker counts bytes as cached for half a second.
+FRESH_SECONDS = 0.6
 
 
 def values(count, size=2000):
