@@ -260,7 +260,6 @@ static void rebuild_publish(struct verify_job *job, struct segment *fresh)
     }
     segment_aborts_copy(fresh, job->segment);
     fresh->created_ms = job->segment->created_ms;
-    segment_aborts_copy(fresh, job->segment);
     fresh->is_rebuilt = !job->verify->checks_files;
     atomic_store(&job->segment->is_retired, true);
     log_replace_segments(log, at, 1, &fresh, 1);
