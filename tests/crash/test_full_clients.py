@@ -1,5 +1,7 @@
 """A volume at its reserve, as clients see it: what they produce is refused,
 and their groups work on."""
+import contextlib
+import sqlite3
 import threading
 
 import calls
@@ -76,3 +78,19 @@ def test_new_offsets_leave_the_space_that_a_deletion_needs(node, volume):
         (volume.seen / "filler").unlink()
         until(lambda: commit(connection, "g", "t", 10) == 0, pause=0.1)
     node.stop()
+
+
+def test_offsets_that_meta_db_still_lacks_count_as_stored(node, volume):
+    with node.connect() as connection:
+        calls.create(connection, "t", 10)
+        fill_to_the_reserve(node, volume, connection, "t")
+        with contextlib.closing(sqlite3.connect(node.data / "meta.db")) as db:
+            db.execute("begin immediate")
+            count = 0
+            while commit(connection, f"g{count}", "t", 10) == 0:
+                count += 1
+            assert count > 0
+            db.rollback()
+            stored = "select count(*) from offsets where group_id like 'g%'"
+            until(lambda: db.execute(stored).fetchall() == [(10 * count,)])
+        assert volume.left() > RESERVE / 16

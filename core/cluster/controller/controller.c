@@ -68,6 +68,12 @@ static uint64_t controller_applied(struct quorum_machine *machine)
         container_of(machine, struct controller, machine)->meta);
 }
 
+static uint64_t controller_unwritten_bytes(struct quorum_machine *machine)
+{
+    return meta_unwritten_bytes(
+        container_of(machine, struct controller, machine)->meta);
+}
+
 static void controller_checkpointed(struct db_checkpoint *checkpoint,
                                     enum err err)
 {
@@ -279,7 +285,8 @@ controller_quorum_options(struct controller *controller)
     controller->machine =
         (struct quorum_machine){.apply = controller_apply,
                                 .applied = controller_applied,
-                                .checkpoint = controller_checkpoint};
+                                .checkpoint = controller_checkpoint,
+                                .unwritten_bytes = controller_unwritten_bytes};
     return (struct quorum_options){.folder = controller->quorum_folder,
                                    .clean_start =
                                        controller->options.clean_start,

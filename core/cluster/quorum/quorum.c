@@ -418,6 +418,14 @@ static void quorum_yielded(struct env_timer *timer)
     env_soon(q->env, &q->turn);
 }
 
+static uint64_t quorum_unwritten_bytes(const struct quorum *q)
+{
+    struct quorum_machine *machine = q->options.machine;
+
+    return machine->unwritten_bytes == NULL ? 0
+                                            : machine->unwritten_bytes(machine);
+}
+
 static void quorum_submit(struct quorum *q)
 {
     const struct quorum_limits *limits = &q->options.limits;
@@ -439,7 +447,7 @@ static void quorum_submit(struct quorum *q)
     }
     env_timer_stop(q->env, &q->rhythm.timer);
     room = storage_room(q->storage, limits->disk_reserve_bytes,
-                        limits->disk_floor_bytes);
+                        limits->disk_floor_bytes, quorum_unwritten_bytes(q));
     if (room != STORAGE_ROOM_ENOUGH) {
         quorum_refuse_growth(q, room);
     }

@@ -47,6 +47,8 @@ struct quorum_machine {
     uint64_t (*applied)(struct quorum_machine *machine);
     void (*checkpoint)(struct quorum_machine *machine,
                        struct quorum_checkpoint *checkpoint);
+    /* Optional. The disk space that it still needs for applied commands. */
+    uint64_t (*unwritten_bytes)(struct quorum_machine *machine);
 };
 
 /* A member's id has two halves. The lower one is node.id + 1, as libraft has no

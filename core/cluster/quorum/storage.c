@@ -182,7 +182,7 @@ static void storage_tell_room(struct storage *storage, bool is_full,
 }
 
 enum storage_room storage_room(struct storage *storage, uint64_t reserve_bytes,
-                               uint64_t floor_bytes)
+                               uint64_t floor_bytes, uint64_t unwritten_bytes)
 {
     int64_t now_ms = env_now_ms(storage->env);
 
@@ -197,11 +197,12 @@ enum storage_room storage_room(struct storage *storage, uint64_t reserve_bytes,
     if (storage->left_bytes < floor_bytes) {
         return STORAGE_ROOM_NONE;
     }
-    if (storage->left_bytes < reserve_bytes / 4) {
-        return STORAGE_ROOM_LITTLE;
+    if (storage->left_bytes >= reserve_bytes) {
+        return STORAGE_ROOM_ENOUGH;
     }
-    return storage->left_bytes < reserve_bytes ? STORAGE_ROOM_LESS
-                                               : STORAGE_ROOM_ENOUGH;
+    return storage->left_bytes < reserve_bytes / 4 + unwritten_bytes
+               ? STORAGE_ROOM_LITTLE
+               : STORAGE_ROOM_LESS;
 }
 
 uint64_t storage_log_bytes(const struct storage *storage)

@@ -384,6 +384,13 @@ size_t db_backlog_bytes(const struct db *db)
            (db->working ? rows_bytes(&db->writing.rows) : 0);
 }
 
+/* A row is written twice: to the WAL, and to the database. */
+uint64_t db_unwritten_bytes(const struct db *db)
+{
+    return 2 * ((uint64_t)rows_used_bytes(&db->queue.rows) +
+                (db->working ? rows_used_bytes(&db->writing.rows) : 0));
+}
+
 enum err db_postponed(const struct db *db)
 {
     return db->postponed;

@@ -159,6 +159,8 @@ struct rows *db_rows(struct db *db);
 void db_applied(struct db *db, uint64_t index, int32_t term);
 /* What waits in memory to be written: who proposes holds back when it grows. */
 size_t db_backlog_bytes(const struct db *db);
+/* About the disk space that the backlog will take. */
+uint64_t db_unwritten_bytes(const struct db *db);
 /* Why the last write must be repeated: ERR_BUSY (another program has locked the
  * file) or ERR_FULL. ERR_NONE: it has not failed. */
 enum err db_postponed(const struct db *db);

@@ -197,6 +197,11 @@ size_t meta_backlog_bytes(const struct meta *meta)
     return db_backlog_bytes(meta->db);
 }
 
+uint64_t meta_unwritten_bytes(const struct meta *meta)
+{
+    return db_unwritten_bytes(meta->db);
+}
+
 enum err meta_postponed(const struct meta *meta)
 {
     return db_postponed(meta->db);

@@ -54,6 +54,8 @@ void meta_set_controller(struct meta *meta, int32_t broker_id);
 void meta_await_queues(struct meta *meta, uint64_t index);
 /* What waits to be written to the tables. */
 size_t meta_backlog_bytes(const struct meta *meta);
+/* See db_unwritten_bytes(). */
+uint64_t meta_unwritten_bytes(const struct meta *meta);
 /* See db_postponed(). */
 enum err meta_postponed(const struct meta *meta);
 /* db.h says what it promises. */

@@ -157,6 +157,11 @@ size_t rows_bytes(const struct rows *rows)
     return rows->capacity_bytes;
 }
 
+size_t rows_used_bytes(const struct rows *rows)
+{
+    return rows->used_bytes;
+}
+
 void rows_clear(struct rows *rows, size_t keep_bytes)
 {
     if (rows->capacity_bytes > keep_bytes) {

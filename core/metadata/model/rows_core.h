@@ -44,6 +44,8 @@ void rows_numbers(struct rows *rows, const int32_t *numbers, int32_t count);
 size_t rows_count(const struct rows *rows);
 /* What the list takes in memory: for whoever bounds it. */
 size_t rows_bytes(const struct rows *rows);
+/* The part of that memory which holds rows. */
+size_t rows_used_bytes(const struct rows *rows);
 /* Empties the list, keeps up to keep_bytes of its memory. */
 void rows_clear(struct rows *rows, size_t keep_bytes);
 void rows_fini(struct rows *rows);
