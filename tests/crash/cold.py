@@ -7,7 +7,7 @@ import calls
 import records
 import slow
 
-# If more writes follow, the broker counts bytes as cached for half a second.
+# The broker assumes for up to half a second that written bytes are cached.
 FRESH_SECONDS = 0.6
 
 

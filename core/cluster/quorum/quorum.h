@@ -47,7 +47,7 @@ struct quorum_machine {
     uint64_t (*applied)(struct quorum_machine *machine);
     void (*checkpoint)(struct quorum_machine *machine,
                        struct quorum_checkpoint *checkpoint);
-    /* Optional. The disk space that it still needs for applied commands. */
+    /* Optional. Returns the disk space that applied commands still need. */
     uint64_t (*unwritten_bytes)(struct quorum_machine *machine);
 };
 

@@ -78,8 +78,8 @@ enum storage_room {
 /* What is left on the volume; says so when that changes. Asks the system at
  * most once a second, and counts what was appended since. Below the reserve it
  * asks each time: the machine writes what is appended once more, and somebody
- * may just have made room. unwritten_bytes: what the machine will still write;
- * they count against the last quarter. */
+ * may just have made room. The test for STORAGE_ROOM_LITTLE counts the
+ * machine's unwritten_bytes as used. */
 enum storage_room storage_room(struct storage *storage, uint64_t reserve_bytes,
                                uint64_t floor_bytes, uint64_t unwritten_bytes);
 /* Of all entries on disk, and what is around them. */

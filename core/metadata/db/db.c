@@ -768,7 +768,7 @@ static void db_postpone(struct db *db)
     if (asks_for_room) {
         db->options.lacks_room(db->options.arg);
     }
-    /* After the first request for room, the next try answers the waits. */
+    /* Waiters get ERR_FULL only if the retry with the freed space fails too. */
     if (!asks_for_room || db->postponed == ERR_FULL) {
         db_end_waits(db, db->err);
     }

@@ -31,8 +31,8 @@ struct db_options {
     uint64_t wal_bytes;
     /* SQLite refused what it must not refuse: the node ends. On the loop. */
     void (*failed)(void *arg, const struct why *why);
-    /* Optional. A write found the disk full, and is tried again: frees space
-     * if it can. On the loop. */
+    /* Optional. Asks the owner to free space before a write that found the
+     * disk full is retried. Runs on the loop. */
     void (*lacks_room)(void *arg);
     void *arg; /* of both */
 };
@@ -159,7 +159,7 @@ struct rows *db_rows(struct db *db);
 void db_applied(struct db *db, uint64_t index, int32_t term);
 /* What waits in memory to be written: who proposes holds back when it grows. */
 size_t db_backlog_bytes(const struct db *db);
-/* About the disk space that the backlog will take. */
+/* Estimates the disk space that the backlog will take. */
 uint64_t db_unwritten_bytes(const struct db *db);
 /* Why the last write must be repeated: ERR_BUSY (another program has locked the
  * file) or ERR_FULL. ERR_NONE: it has not failed. */
