@@ -97,6 +97,28 @@ def test_a_slow_controller_steps_back_but_helps_when_needed(new_cluster):
     assert said(good).count(f"broker {sick.id} returns to full service") == 1
 
 
+def test_a_balance_copies_nothing_to_a_sick_disk(new_cluster):
+    cluster = new_cluster(3)
+    disks = start_with_disks(cluster)
+    good = cluster[1]
+    place(cluster, "alone", [1], [1], [1], [1], [1], [1])
+    place(cluster, "t", [3, 1, 2])
+    disks[3].set(sync_ms=300)
+
+    def has_stepped_back():
+        cluster.produce("t", [b"v"])
+        return stepped_back(good) == {3: "slow"}
+
+    until("broker 3 has stepped back", has_stepped_back)
+    balance = "cluster", "balance", "--yes", "--data", good.data
+    assert "broker 3 has stepped back" in good.cli(*balance, status=1).stderr
+    assert not moves(good)
+    disks[3].set()
+    wait_stepped_back(good, {})
+    good.cli(*balance)
+    assert "alone" in roles(good, cluster[3])[1]
+
+
 def test_nobody_steps_back_if_all_disks_are_slow(new_cluster):
     """Only broker 1 has work, so only probes show the speed of the others."""
     cluster = new_cluster(3)
