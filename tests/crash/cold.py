@@ -7,8 +7,8 @@ import calls
 import records
 import slow
 
-# The broker assumes for up to half a second that written bytes are cached.
-FRESH_SECONDS = 0.6
+# The broker assumes for up to a second that written bytes are cached.
+FRESH_SECONDS = 1.1
 
 
 def values(count, size=2000):

@@ -158,7 +158,7 @@ bool segment_close_idle(struct segment *segment);
 void segment_note_fresh(struct segment *segment, uint64_t position,
                         int64_t wall_ms);
 /* Any thread. Returns the position from which bytes may be sent unverified:
- * this process wrote them within half a second, and the file has not changed
+ * this process wrote them within a second, and the file has not changed
  * since. UINT64_MAX: none. info: of the file, just now. */
 uint64_t segment_fresh_from(const struct segment *segment,
                             const struct file_info *info, int64_t wall_ms);
