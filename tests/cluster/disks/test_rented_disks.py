@@ -6,6 +6,7 @@ import contextlib
 import threading
 import time
 
+import cold
 import pytest
 import slow
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -157,6 +158,7 @@ def test_producers_stay_steady_beside_cold_reads_and_after_a_failover(
         disk.set(sync_ms=10, read_mb=10)
     with contextlib.closing(Orders(cluster)) as orders:
         orders.wait_until_shared(disks)
+        time.sleep(cold.FRESH_SECONDS)
         slow.evict(
             path for node in cluster for path in node.data.glob("log/old-*/0*")
         )
