@@ -6,6 +6,7 @@
  * create and delete give the broker EXCHANGE_TIMEOUT_MS, and wait for its
  * answer twice as long. */
 #include "base/jsonwrite.h"
+#include "base/units.h"
 #include "metadata/model/label_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
@@ -286,26 +287,40 @@ static enum err topic_verb_delete_run(struct cli *cli, const struct map *sizes)
     return err;
 }
 
-static const char *topic_verb_question(const struct cli *cli)
+/* ", which frees 2.5 MiB", or "" if that is nothing or unknown. */
+static const char *topic_verb_say_freed(struct cli *cli)
+{
+    struct arena *arena = cli->args->arena;
+    int64_t bytes = 0;
+
+    for (size_t i = 0; i < cli->args->operand_count; i++) {
+        bytes += freed_by_deletion(cli, str_of(cli->args->operands[i])).bytes;
+    }
+    return bytes == 0 ? ""
+                      : arena_printf(arena, ", which frees %s",
+                                     units_size_about(arena, bytes))
+                            .ptr;
+}
+
+static struct str topic_verb_question(struct cli *cli)
 {
     const struct args *args = cli->args;
     struct arena *arena = args->arena;
     const char *name = args->operands[0];
-    struct str question =
-        arena_printf(arena, "delete topic \"%s\" and all its records?", name);
 
     if (args->operand_count > 1) {
-        question =
-            arena_printf(arena, "delete %zu topics and all their records?",
-                         args->operand_count);
-    } else if (!str_is_null(configs_ask_one(cli->client, str_of(name),
-                                            CONFIGS_VIEW, arena))) {
-        question = arena_printf(
+        return arena_printf(arena, "delete %zu topics and all their records%s?",
+                            args->operand_count, topic_verb_say_freed(cli));
+    }
+    if (!str_is_null(
+            configs_ask_one(cli->client, str_of(name), CONFIGS_VIEW, arena))) {
+        return arena_printf(
             arena,
             "delete view \"%s\" and its committed offsets, but no records?",
             name);
     }
-    return question.ptr;
+    return arena_printf(arena, "delete topic \"%s\" and all its records%s?",
+                        name, topic_verb_say_freed(cli));
 }
 
 static void topic_verb_warn(struct cli *cli)
@@ -365,7 +380,7 @@ static bool topic_verb_agree(struct cli *cli)
         return true;
     }
     topic_verb_warn(cli);
-    return cli_agree(cli, "nothing was deleted", topic_verb_question(cli));
+    return cli_agree(cli, "nothing was deleted", topic_verb_question(cli).ptr);
 }
 
 int topic_verb_delete(const struct args *args)

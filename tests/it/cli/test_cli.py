@@ -109,6 +109,17 @@ def test_a_terminal_is_asked_before_a_topic_goes(cli, topic, said, code):
     assert ("deleted" in out) == (code == 0)
 
 
+@pytest.mark.ours
+def test_the_question_of_a_deletion_has_its_size(start_broker):
+    broker = start_broker()
+    cli = Cli(broker.bootstrap)
+    for topic in "ab":
+        cli.run("produce", topic, "x" * 100_000)
+    for topics, size in (["a"], "97."), (["a", "b"], "195."):
+        asked = on_a_terminal(cli, "n", "topic", "delete", *topics)[2]
+        assert f" records, which frees {size}" in asked
+
+
 def first_offsets(cli, topic):
     told = json.loads(cli.run("topic", "describe", topic, "--json"))
     return [p["first_offset"] for p in told["partitions"]]
