@@ -76,8 +76,9 @@ static struct mover auto_balance_survey(const struct state *state,
 
 /* Adds the emptiest broker of the racks that have the fewest replicas of this
  * partition. False if no broker can take a replica. */
-static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
-                                     int32_t *count)
+static bool auto_balance_add_replica(struct mover *mover,
+                                     enum placement_demand demand,
+                                     int32_t *target, int32_t *count)
 {
     int32_t best = -1;
     int32_t fewest = INT32_MAX;
@@ -86,7 +87,7 @@ static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
         const struct broker *broker = &mover->brokers->items[i];
         int32_t in_rack;
 
-        if (broker->state != BROKER_LIVE || broker->is_leaving ||
+        if (!placement_accepts(broker, demand) ||
             broker_ids_have(target, *count, broker->id)) {
             continue;
         }
@@ -137,8 +138,7 @@ static bool auto_balance_awaits_third(const struct mover *mover,
         wanted = placement_default_replicas(mover->staying + mover->joining);
     }
     for (int32_t i = 0; i < mover->brokers->count; i++) {
-        live += mover->brokers->items[i].state == BROKER_LIVE &&
-                !mover->brokers->items[i].is_leaving;
+        live += placement_accepts(&mover->brokers->items[i], PLACEMENT_LIVE);
     }
     return wanted >= 3 && live < 3 && mover->staying + mover->joining >= 3;
 }
@@ -169,7 +169,9 @@ static int32_t auto_balance_choose(struct mover *mover,
         return 0;
     }
     while (count < wanted) {
-        if (!auto_balance_add_replica(mover, target, &count)) {
+        if (!auto_balance_add_replica(mover, PLACEMENT_HEALTHY, target,
+                                      &count) &&
+            !auto_balance_add_replica(mover, PLACEMENT_LIVE, target, &count)) {
             break;
         }
     }

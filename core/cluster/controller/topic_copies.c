@@ -5,13 +5,15 @@
 
 enum { COPIES_BYTES_PER_SECOND = 50 << 20 };
 
-/* The place of the replica to drop: the first one that is not in sync, else the
- * last one of the rack that has the most. */
+/* The place of the replica to drop: the first one that is not in sync, else one
+ * whose broker has stepped back, else the last one of the rack that has the
+ * most. */
 static int32_t copies_find_surplus(const struct brokers *brokers,
                                    const struct topic_partition *p,
                                    const int32_t *ids, int32_t count)
 {
     int32_t found = count - 1;
+    int32_t sick = -1;
     int32_t most = 0;
 
     for (int32_t i = 0; i < count; i++) {
@@ -21,13 +23,16 @@ static int32_t copies_find_surplus(const struct brokers *brokers,
         if (broker == NULL || !broker_ids_have(p->isr, p->isr_count, ids[i])) {
             return i;
         }
+        if (brokers_has_stepped_back(brokers, ids[i])) {
+            sick = i;
+        }
         in_rack = placement_count_in_rack(brokers, ids, count, broker);
         if (in_rack >= most) {
             most = in_rack;
             found = i;
         }
     }
-    return found;
+    return sick >= 0 ? sick : found;
 }
 
 static void copies_keep(const struct brokers *brokers,
@@ -51,6 +56,7 @@ static void copies_keep(const struct brokers *brokers,
  * one that follows the preferred leader, so that the new replicas are as evenly
  * spread as the leaders. False: no broker is left. */
 static bool copies_add(const struct brokers *brokers,
+                       enum placement_demand demand,
                        struct command_reassign_partition *out)
 {
     const struct broker *first = brokers_find(brokers, out->replicas[0]);
@@ -63,7 +69,7 @@ static bool copies_add(const struct brokers *brokers,
         int32_t in_rack = placement_count_in_rack(brokers, out->replicas,
                                                   out->replicas_count, broker);
 
-        if (broker->state == BROKER_LIVE && !broker->is_leaving &&
+        if (placement_accepts(broker, demand) &&
             !broker_ids_have(out->replicas, out->replicas_count, broker->id) &&
             in_rack < fewest) {
             fewest = in_rack;
@@ -94,7 +100,8 @@ enum err topic_copies_plan(const struct topic *topic, int32_t copies,
             sizeof(*p->replicas));
         copies_keep(brokers, &topic->partitions[i], copies, p);
         while (p->replicas_count < copies) {
-            if (!copies_add(brokers, p)) {
+            if (!copies_add(brokers, PLACEMENT_HEALTHY, p) &&
+                !copies_add(brokers, PLACEMENT_LIVE, p)) {
                 return why_set(why, ERR_INVALID_REPLICATION_FACTOR,
                                "too few brokers are live for %d replicas: see "
                                "`tidemark cluster status`",

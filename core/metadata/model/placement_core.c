@@ -132,19 +132,21 @@ enum err placement_make(const struct brokers *brokers, int32_t partitions,
     return ERR_NONE;
 }
 
-enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
+bool placement_accepts(const struct broker *broker,
+                       enum placement_demand demand)
+{
+    return !broker->is_leaving &&
+           (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
+           (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE);
+}
 
 static void placement_select(const struct brokers *cluster,
                              enum placement_demand demand, struct brokers *out)
 {
     out->count = 0;
     for (int32_t i = 0; i < cluster->count; i++) {
-        const struct broker *broker = &cluster->items[i];
-
-        if (!broker->is_leaving &&
-            (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
-            (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE)) {
-            out->items[out->count++] = *broker;
+        if (placement_accepts(&cluster->items[i], demand)) {
+            out->items[out->count++] = cluster->items[i];
         }
     }
 }

@@ -32,6 +32,13 @@ MUST_USE enum err placement_choose(const struct brokers *cluster,
                                    uint64_t start, int32_t *out,
                                    struct why *why);
 
+/* Callers try these in this order. A live broker may have stepped back. */
+enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
+
+/* Whether the broker may get a new replica. A leaving one never may. */
+bool placement_accepts(const struct broker *broker,
+                       enum placement_demand demand);
+
 /* How many of the brokers `ids` are in the rack of broker. Brokers without a
  * rack share one. */
 int32_t placement_count_in_rack(const struct brokers *cluster,

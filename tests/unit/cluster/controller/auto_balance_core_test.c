@@ -3,6 +3,7 @@
 #include "unit/metadata/state/replication.h"
 
 #include "cluster/controller/auto_balance_core.h"
+#include "cluster/controller/topic_copies.h"
 #include "metadata/model/placement_core.h"
 
 /* Applies the planned moves and returns their number. */
@@ -77,6 +78,64 @@ static void a_leaving_broker_is_replaced_before_it_goes(void **unused)
                      brokers_find(w.state.brokers, 1));
     assert_int_equal(world_change(&w, 1, BROKER_CHANGE_UNREGISTER), ERR_NONE);
     world_fini(&w);
+}
+
+/* Four brokers, of which broker 2 has stepped back. */
+static void begin_with_a_slow_disk(struct world *w, const char *replicas)
+{
+    world_init(w, 4);
+    for (int i = STATE_SCHEMA_OF_REPLICATION + 1; i <= 11; i++) {
+        world_say(w, arena_printf(&w->arena, "migrate %d", i).ptr);
+    }
+    world_create(w, 1, replicas, (int16_t)strlen(replicas));
+    world_change(
+        w, 2,
+        (enum broker_change)(BROKER_CHANGE_FAULT + (int)BROKER_FAULT_SLOW));
+}
+
+static void a_sick_disk_replaces_a_leaving_broker_last(void **unused)
+{
+    struct world w = {0};
+
+    begin_with_a_slow_disk(&w, "13");
+    world_change(&w, 1, BROKER_CHANGE_LEAVE);
+    tend(&w);
+    SHOWS(&w, "1 of 341 isr 13 min 2 +4 -1");
+    world_isr(&w, 'T', "134");
+    world_change(&w, 4, BROKER_CHANGE_LEAVE);
+    tend(&w);
+    SHOWS(&w, "3 of 324 isr 34 min 2 +2 -4");
+    world_fini(&w);
+}
+
+static const char *with_factor(struct world *w, int32_t factor)
+{
+    char *ids = arena_alloc(&w->arena, (size_t)factor + 1);
+    struct command c;
+
+    assert_int_equal(
+        topic_copies_plan(topics_find_id(&w->state.topics, world_id('T')),
+                          factor, w->state.brokers, &w->arena, &c, NULL),
+        ERR_NONE);
+    for (int32_t i = 0; i < factor; i++) {
+        ids[i] = (char)('0' + c.reassign.partitions[0].replicas[i]);
+    }
+    return ids;
+}
+
+static void a_new_factor_prefers_healthy_disks(void **unused)
+{
+    struct world grows = {0};
+    struct world shrinks = {0};
+
+    begin_with_a_slow_disk(&grows, "1");
+    assert_string_equal(with_factor(&grows, 3), "134");
+    assert_string_equal(with_factor(&grows, 4), "1342");
+    begin_with_a_slow_disk(&shrinks, "21");
+    SHOWS(&shrinks, "1 of 21 isr 21 min 2");
+    assert_string_equal(with_factor(&shrinks, 1), "1");
+    world_fini(&grows);
+    world_fini(&shrinks);
 }
 
 static void a_topic_shrinks_with_the_cluster_and_grows_back(void **unused)
@@ -156,6 +215,8 @@ int main(void)
         cmocka_unit_test(a_topic_without_a_factor_gets_up_to_three_replicas),
         cmocka_unit_test(the_choice_of_an_operator_stands),
         cmocka_unit_test(a_leaving_broker_is_replaced_before_it_goes),
+        cmocka_unit_test(a_sick_disk_replaces_a_leaving_broker_last),
+        cmocka_unit_test(a_new_factor_prefers_healthy_disks),
         cmocka_unit_test(a_topic_shrinks_with_the_cluster_and_grows_back),
         cmocka_unit_test(only_so_many_partitions_copy_at_one_time),
         cmocka_unit_test(a_preferred_replica_leads_once_it_is_in_sync),
