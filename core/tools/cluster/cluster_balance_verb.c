@@ -72,29 +72,6 @@ static enum err balancing_plan(struct cluster_verb *job, struct balancing *b)
     return ERR_NONE;
 }
 
-/* A move deletes a healthy replica, so its new one needs a healthy disk. */
-static enum err balancing_check_disks(struct cluster_verb *job,
-                                      const struct balance *plan)
-{
-    for (int32_t i = 0; i < plan->partitions_count; i++) {
-        const struct balance_partition *move = &plan->partitions[i];
-
-        for (int32_t k = 0; k < move->replicas_count; k++) {
-            int32_t id = move->target[k];
-
-            if (brokers_has_stepped_back(job->view.state.brokers, id) &&
-                !broker_ids_have(move->replicas, move->replicas_count, id)) {
-                return why_set(&job->cli.why, ERR_INVALID,
-                               "broker %d has stepped back because of its "
-                               "disk, and the plan moves replicas to it: "
-                               "balance when it is back or has left",
-                               id);
-            }
-        }
-    }
-    return ERR_NONE;
-}
-
 static void balancing_add_move(struct cluster_verb *job,
                                const struct cluster_partition *p,
                                const struct balance_partition *move,
@@ -308,7 +285,6 @@ static enum err balancing_run(struct cluster_verb *job, struct balancing *b)
         balancing_print(job, b);
         if (b->plan.copies > 0) {
             err = cluster_room_check(&b->room, "", &job->cli.why);
-            err = err ? err : balancing_check_disks(job, &b->plan);
         }
         if (err || !cluster_agree(&job->cli, "balance the cluster?")) {
             return err;

@@ -48,6 +48,7 @@ int64_t cluster_room_add(struct cluster_room *room,
             room->brokers[i].freed_bytes += room_stored(p, id);
             room->freed_bytes += room_stored(p, id);
         } else if (is_new) {
+            room->brokers[i].gets_replica |= !cluster_partition_is_on(p, id);
             room->brokers[i].copied_bytes += cluster_room_to_copy(p, id);
             room->copied_bytes += cluster_room_to_copy(p, id);
         }
@@ -145,6 +146,27 @@ struct str cluster_room_json(const struct cluster_room *room)
     return json;
 }
 
+/* A move deletes a healthy replica, so its new one needs a healthy disk. */
+static enum err room_check_health(const struct cluster_room *room,
+                                  const char *more, struct why *why)
+{
+    const struct brokers *brokers = room->view->state.brokers;
+
+    for (int32_t i = 0; i < brokers->count; i++) {
+        int32_t id = brokers->items[i].id;
+
+        if (room->brokers[i].gets_replica &&
+            brokers_has_stepped_back(brokers, id)) {
+            return why_set(why, ERR_INVALID,
+                           "broker %d has stepped back because of its disk, "
+                           "and the plan moves replicas to it: wait until it "
+                           "is back or has left%s",
+                           id, more);
+        }
+    }
+    return ERR_NONE;
+}
+
 enum err cluster_room_check(const struct cluster_room *room, const char *more,
                             struct why *why)
 {
@@ -159,7 +181,7 @@ enum err cluster_room_check(const struct cluster_room *room, const char *more,
         }
     }
     return count == 0
-               ? ERR_NONE
+               ? room_check_health(room, more, why)
                : why_set(why, ERR_FULL,
                          "the replicas do not fit on broker%s %s: "
                          "free space or enlarge %s%s",

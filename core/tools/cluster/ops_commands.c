@@ -89,7 +89,7 @@ static const struct args_option cluster_join_options[] = {
 };
 
 static const struct args_option cluster_leave_options[] = {
-    {"force", NULL, "accept too few replicas, or too little disk space"},
+    {"force", NULL, "accept too few replicas, too little space or a bad disk"},
     CLI_CHANGE,
     CLUSTER_TIMEOUT,
     CLI_JSON,

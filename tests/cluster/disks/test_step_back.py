@@ -8,7 +8,7 @@ from folders import said
 from lanes import PARTITIONS, TOPIC
 from partitioning import CONFIG, producing, write_plugin
 from placing import elect_leaders, moves, place, reassign
-from reports import get, listen_for_prometheus, status
+from reports import get, listen_for_prometheus, rows, status
 from sick_disks import start_with_disks, stepped_back, wait_stepped_back
 from volumes import MadeUp
 from volumes import fill as fill_volume
@@ -21,10 +21,10 @@ VERDICT_S = 12  # a slow disk has stepped back by then
 
 def roles(node, broker):
     """The topics that it leads, and those in whose ISR it is."""
-    rows = node.sql("select topic, leader, isr from partitions")
+    found = node.sql("select topic, leader, isr from partitions")
     return (
-        {topic for topic, leader, _ in rows if leader == broker.id},
-        {topic for topic, _, isr in rows if str(broker.id) in isr},
+        {topic for topic, leader, _ in found if leader == broker.id},
+        {topic for topic, _, isr in found if str(broker.id) in isr},
     )
 
 
@@ -97,12 +97,13 @@ def test_a_slow_controller_steps_back_but_helps_when_needed(new_cluster):
     assert said(good).count(f"broker {sick.id} returns to full service") == 1
 
 
-def test_a_balance_copies_nothing_to_a_sick_disk(new_cluster):
-    cluster = new_cluster(3)
+def test_moves_avoid_a_sick_disk(new_cluster):
+    cluster = new_cluster(4)
     disks = start_with_disks(cluster)
     good = cluster[1]
-    place(cluster, "alone", [1], [1], [1], [1], [1], [1])
+    place(cluster, "alone", [1], [1], [1], [4], [4], [4])
     place(cluster, "t", [3, 1, 2])
+    place(cluster, "three", [4, 1, 2])
     disks[3].set(sync_ms=300)
 
     def has_stepped_back():
@@ -112,7 +113,21 @@ def test_a_balance_copies_nothing_to_a_sick_disk(new_cluster):
     until("broker 3 has stepped back", has_stepped_back)
     balance = "cluster", "balance", "--yes", "--data", good.data
     assert "broker 3 has stepped back" in good.cli(*balance, status=1).stderr
+    listed = rows(good, "broker", "list")
+    assert [row["broker"] for row in listed if row["problem"]] == [3]
+    assert "its disk is slow" in listed[2]["problem"]
+
+    leave = "cluster", "leave", 4, "--yes", "--data", good.data
+    refusal = good.cli(*leave, status=1).stderr
+    assert "broker 3 has stepped back" in refusal
+    assert "--force" in refusal
     assert not moves(good)
+    good.cli(*leave, "--force")
+    until("broker 3 has only the replicas that no other can take", lambda: {
+        topic for topic, replicas in good.sql(
+            "select topic, replicas from partitions") if "3" in replicas
+    } == {"t", "three"})
+
     disks[3].set()
     wait_stepped_back(good, {})
     good.cli(*balance)
