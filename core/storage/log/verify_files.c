@@ -32,7 +32,7 @@ struct files {
     bool had_damage;
     bool had_state; /* it had stored producer-state, and was never cut */
     bool may_lack_state;
-    bool has_unwritten_state; /* a power cut explains that it is missing */
+    bool has_unwritten_state; /* a power cut or a full disk explains its lack */
     /* Read: */
     enum err err; /* the files cannot be judged */
     struct epochs epochs;
@@ -207,8 +207,11 @@ static void files_run(struct work *work)
         files_is_wrong(f, err) || (err && f->had_state && !f->may_lack_state);
     f->has_state = f->has_state || !err;
     f->has_unwritten_state =
-        err == ERR_NOT_FOUND && !f->had_state &&
-        (log->loaded.seal != SMALL_FILES_SEALED || f->job->cuts > 0);
+        err == ERR_NOT_FOUND &&
+        ((!f->had_state &&
+          (log->loaded.seal != SMALL_FILES_SEALED || f->job->cuts > 0)) ||
+         disk_free_bytes(disk, log->folder) <
+             (uint64_t)log->config.reserve_bytes);
 }
 
 /* ---- on the owner loop ---- */
