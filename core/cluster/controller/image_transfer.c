@@ -41,6 +41,7 @@ struct image_in {
     struct env_timer abandon;
     struct meta_install install;
     struct mesh_request *request; /* the last chunk, during the install */
+    int64_t full_count; /* refusals for lack of space since the last install */
 };
 
 struct image_transfers {
@@ -213,6 +214,31 @@ static void image_in_abandon(struct env_timer *timer)
     image_in_drop(container_of(timer, struct image_transfers, in.abandon));
 }
 
+/* A deletion that would free the disk arrives only with the image. So the image
+ * gets the reserved space, and the operator is told if that is too little. */
+static void image_in_refuse(struct image_transfers *t,
+                            struct mesh_request *request, enum err err)
+{
+    const struct quorum_options *owner = &t->options.quorum;
+
+    mesh_refuse(request, err);
+    if (err != ERR_FULL || t->closed != NULL) {
+        return;
+    }
+    if (owner->lacks_room != NULL) {
+        owner->lacks_room(owner->arg);
+    }
+    if (++t->in.full_count == 2) {
+        trace(
+            TRACE_WARN,
+            "cluster: a snapshot of the metadata does not fit into \"%s\", "
+            "so no deletion reaches this broker: enlarge the volume or remove "
+            "other programs' files, for three times the size of the "
+            "controller's meta.db",
+            t->folder);
+    }
+}
+
 static void image_in_installed(struct meta_install *install, enum err err,
                                const struct why *why)
 {
@@ -228,12 +254,13 @@ static void image_in_installed(struct meta_install *install, enum err err,
               "(%llu KiB, up to index %llu)",
               t->in.request->from, (unsigned long long)t->in.position >> 10,
               (unsigned long long)install->index);
+        t->in.full_count = 0;
         mesh_reply(t->in.request);
     } else {
         trace(TRACE_WARN,
               "cluster: cannot install a snapshot of the metadata: %s",
               why->text);
-        mesh_refuse(t->in.request, err);
+        image_in_refuse(t, t->in.request, err);
     }
     image_in_drop(t);
     if (err == ERR_NONE && t->closed == NULL) {
@@ -321,7 +348,7 @@ static void image_in_request(void *arg, struct mesh_request *request)
     }
     if (err != ERR_NONE) {
         image_in_drop(t);
-        mesh_refuse(request, err);
+        image_in_refuse(t, request, err);
     }
 }
 

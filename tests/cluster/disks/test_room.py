@@ -10,6 +10,7 @@ import pytest
 
 import calls
 from cluster import until
+from metadata import commit_until_the_log_is_cut
 from mirrors import setting
 from placing import create_on, moves, place, reassign
 from records import batch
@@ -297,6 +298,46 @@ def test_a_disk_that_is_too_full_for_meta_db_is_named(new_cluster):
     one.wait_says("database or disk is full")
     wait_problem(one, "full")
     assert "does not answer" not in str(status(one)["problem"])
+
+
+@pytest.mark.parametrize("fits", [True, False])
+def test_a_deletion_frees_a_full_disk_that_needs_a_snapshot(new_cluster, fits):
+    """fits: into the space of .reserve."""
+    cluster = new_cluster()
+    volumes = start(cluster)
+    late, other = cluster.others(cluster.controller())
+    write(cluster, cluster.create("t"), 24)
+    cluster.wait_in_sync("t", copies=3)
+    late.pause()
+    cluster.wait_brokers()
+    commit_until_the_log_is_cut(cluster,
+                                cluster.create("other", 1 if fits else 12))
+    fill(volumes[late.id], but=0)
+    run(other, "topic", "delete", "t", "--yes")
+    late.resume()
+    if not fits:
+        late.wait_says("three times the size of the controller's meta.db")
+        needed = 3 * (cluster.controller().data / "meta.db").stat().st_size
+        filler = volumes[late.id].seen / "filler"
+        os.truncate(filler, filler.stat().st_size - needed)
+    late.wait_says("installed a snapshot")
+    until("the space is free", lambda: volumes[late.id].left() > 20 * PIECE)
+
+
+def test_a_file_is_not_called_rebuilt_while_it_has_no_space(new_cluster):
+    cluster = new_cluster(1)
+    volume, one = start(cluster)[1], cluster[1]
+    write(cluster, cluster.create("t"), 4)
+    state = one.data / "log/t-0/producer-state"
+    until("the file is stored", state.exists)
+    with open(volume.seen / "filler", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, BYTES)  # nothing freed makes room
+    state.unlink()
+    run(one, "cluster", "verify")
+    assert "rebuilt" not in one.told()
+    (volume.seen / "filler").unlink()
+    run(one, "cluster", "verify")
+    until("the file is back", state.exists)
 
 
 def wait_writable(cluster, topic, partitions=1):
