@@ -74,29 +74,27 @@ static struct mover auto_balance_survey(const struct state *state,
     return mover;
 }
 
-/* Adds the emptiest broker of the racks that have the fewest replicas of this
- * partition. False if no broker can take a replica. */
-static bool auto_balance_add_replica(struct mover *mover,
-                                     enum placement_demand demand,
-                                     int32_t *target, int32_t *count)
+/* Adds the emptiest of the brokers with the lowest placement_cost(). False if
+ * no broker can take a replica. */
+static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
+                                     int32_t *count)
 {
     int32_t best = -1;
-    int32_t fewest = INT32_MAX;
+    int32_t lowest = INT32_MAX;
 
     for (int32_t i = 0; i < mover->brokers->count; i++) {
         const struct broker *broker = &mover->brokers->items[i];
-        int32_t in_rack;
+        int32_t cost;
 
-        if (!placement_accepts(broker, demand) ||
+        if (broker->state != BROKER_LIVE || broker->is_leaving ||
             broker_ids_have(target, *count, broker->id)) {
             continue;
         }
-        in_rack =
-            placement_count_in_rack(mover->brokers, target, *count, broker);
-        if (best < 0 || in_rack < fewest ||
-            (in_rack == fewest && mover->loads[i] < mover->loads[best])) {
+        cost = placement_cost(mover->brokers, target, *count, broker);
+        if (best < 0 || cost < lowest ||
+            (cost == lowest && mover->loads[i] < mover->loads[best])) {
             best = i;
-            fewest = in_rack;
+            lowest = cost;
         }
     }
     if (best < 0) {
@@ -138,7 +136,8 @@ static bool auto_balance_awaits_third(const struct mover *mover,
         wanted = placement_default_replicas(mover->staying + mover->joining);
     }
     for (int32_t i = 0; i < mover->brokers->count; i++) {
-        live += placement_accepts(&mover->brokers->items[i], PLACEMENT_LIVE);
+        live += mover->brokers->items[i].state == BROKER_LIVE &&
+                !mover->brokers->items[i].is_leaving;
     }
     return wanted >= 3 && live < 3 && mover->staying + mover->joining >= 3;
 }
@@ -169,9 +168,7 @@ static int32_t auto_balance_choose(struct mover *mover,
         return 0;
     }
     while (count < wanted) {
-        if (!auto_balance_add_replica(mover, PLACEMENT_HEALTHY, target,
-                                      &count) &&
-            !auto_balance_add_replica(mover, PLACEMENT_LIVE, target, &count)) {
+        if (!auto_balance_add_replica(mover, target, &count)) {
             break;
         }
     }

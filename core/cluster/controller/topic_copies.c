@@ -5,34 +5,29 @@
 
 enum { COPIES_BYTES_PER_SECOND = 50 << 20 };
 
-/* The place of the replica to drop: the first one that is not in sync, else one
- * whose broker has stepped back, else the last one of the rack that has the
- * most. */
+/* The place of the replica to drop: the first one that is not in sync, else the
+ * last one with the highest placement_cost(). */
 static int32_t copies_find_surplus(const struct brokers *brokers,
                                    const struct topic_partition *p,
                                    const int32_t *ids, int32_t count)
 {
     int32_t found = count - 1;
-    int32_t sick = -1;
     int32_t most = 0;
 
     for (int32_t i = 0; i < count; i++) {
         const struct broker *broker = brokers_find(brokers, ids[i]);
-        int32_t in_rack;
+        int32_t cost;
 
         if (broker == NULL || !broker_ids_have(p->isr, p->isr_count, ids[i])) {
             return i;
         }
-        if (brokers_has_stepped_back(brokers, ids[i])) {
-            sick = i;
-        }
-        in_rack = placement_count_in_rack(brokers, ids, count, broker);
-        if (in_rack >= most) {
-            most = in_rack;
+        cost = placement_cost(brokers, ids, count, broker);
+        if (cost >= most) {
+            most = cost;
             found = i;
         }
     }
-    return sick >= 0 ? sick : found;
+    return found;
 }
 
 static void copies_keep(const struct brokers *brokers,
@@ -52,32 +47,31 @@ static void copies_keep(const struct brokers *brokers,
     out->replicas_count = count;
 }
 
-/* Adds a broker of the rack that has the fewest replicas. Of those it takes the
+/* Adds a broker with the lowest placement_cost(). Of those it takes the
  * one that follows the preferred leader, so that the new replicas are as evenly
  * spread as the leaders. False: no broker is left. */
 static bool copies_add(const struct brokers *brokers,
-                       enum placement_demand demand,
                        struct command_reassign_partition *out)
 {
     const struct broker *first = brokers_find(brokers, out->replicas[0]);
     int32_t start = first == NULL ? 0 : (int32_t)(first - brokers->items);
-    int32_t fewest = INT32_MAX;
+    int32_t lowest = INT32_MAX;
 
     for (int32_t i = 0; i < brokers->count; i++) {
         const struct broker *broker =
             &brokers->items[(start + i) % brokers->count];
-        int32_t in_rack = placement_count_in_rack(brokers, out->replicas,
-                                                  out->replicas_count, broker);
+        int32_t cost =
+            placement_cost(brokers, out->replicas, out->replicas_count, broker);
 
-        if (placement_accepts(broker, demand) &&
+        if (broker->state == BROKER_LIVE && !broker->is_leaving &&
             !broker_ids_have(out->replicas, out->replicas_count, broker->id) &&
-            in_rack < fewest) {
-            fewest = in_rack;
+            cost < lowest) {
+            lowest = cost;
             out->replicas[out->replicas_count] = broker->id;
         }
     }
-    out->replicas_count += fewest < INT32_MAX;
-    return fewest < INT32_MAX;
+    out->replicas_count += lowest < INT32_MAX;
+    return lowest < INT32_MAX;
 }
 
 enum err topic_copies_plan(const struct topic *topic, int32_t copies,
@@ -100,8 +94,7 @@ enum err topic_copies_plan(const struct topic *topic, int32_t copies,
             sizeof(*p->replicas));
         copies_keep(brokers, &topic->partitions[i], copies, p);
         while (p->replicas_count < copies) {
-            if (!copies_add(brokers, PLACEMENT_HEALTHY, p) &&
-                !copies_add(brokers, PLACEMENT_LIVE, p)) {
+            if (!copies_add(brokers, p)) {
                 return why_set(why, ERR_INVALID_REPLICATION_FACTOR,
                                "too few brokers are live for %d replicas: see "
                                "`tidemark cluster status`",

@@ -132,23 +132,28 @@ enum err placement_make(const struct brokers *brokers, int32_t partitions,
     return ERR_NONE;
 }
 
-bool placement_accepts(const struct broker *broker,
-                       enum placement_demand demand)
-{
-    return !broker->is_leaving &&
-           (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
-           (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE);
-}
+enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
 
 static void placement_select(const struct brokers *cluster,
                              enum placement_demand demand, struct brokers *out)
 {
     out->count = 0;
     for (int32_t i = 0; i < cluster->count; i++) {
-        if (placement_accepts(&cluster->items[i], demand)) {
-            out->items[out->count++] = cluster->items[i];
+        const struct broker *broker = &cluster->items[i];
+
+        if (!broker->is_leaving &&
+            (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
+            (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE)) {
+            out->items[out->count++] = *broker;
         }
     }
+}
+
+/* The number of racks that a partition gets from these brokers. */
+static int32_t placement_spread(struct brokers *usable, int16_t replicas)
+{
+    return MIN(placement_racks(usable, &usable->arena).count,
+               (int32_t)replicas);
 }
 
 enum err placement_choose(const struct brokers *cluster, int32_t partitions,
@@ -156,12 +161,16 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
                           struct why *why)
 {
     struct brokers usable = {0};
+    int32_t racks;
     enum err err;
 
     usable.items = arena_array(&usable.arena, (size_t)cluster->count,
                                sizeof(*usable.items));
+    placement_select(cluster, PLACEMENT_LIVE, &usable);
+    racks = placement_spread(&usable, replicas);
     placement_select(cluster, PLACEMENT_HEALTHY, &usable);
-    if (usable.count < replicas) {
+    if (usable.count < replicas ||
+        placement_spread(&usable, replicas) < racks) {
         placement_select(cluster, PLACEMENT_LIVE, &usable);
     }
     if (usable.count < replicas) {
@@ -172,9 +181,8 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
     return err;
 }
 
-int32_t placement_count_in_rack(const struct brokers *cluster,
-                                const int32_t *ids, int32_t count,
-                                const struct broker *broker)
+int32_t placement_cost(const struct brokers *cluster, const int32_t *ids,
+                       int32_t count, const struct broker *broker)
 {
     int32_t found = 0;
 
@@ -183,7 +191,7 @@ int32_t placement_count_in_rack(const struct brokers *cluster,
 
         found += other != NULL && str_cmp(other->rack, broker->rack) == 0;
     }
-    return found;
+    return 2 * found + (broker->fault != BROKER_FAULT_NONE);
 }
 
 int16_t placement_default_replicas(int32_t brokers_count)

@@ -26,24 +26,18 @@ MUST_USE enum err placement_make(const struct brokers *brokers,
 
 /* The same over the brokers of a cluster. Leaving brokers get no replicas;
  * brokers that have stepped back, and then those that are down, get some only
- * if there are too few others. */
+ * if there are too few others. The former also get some if a partition would
+ * otherwise lie in fewer racks. */
 MUST_USE enum err placement_choose(const struct brokers *cluster,
                                    int32_t partitions, int16_t replicas,
                                    uint64_t start, int32_t *out,
                                    struct why *why);
 
-/* Callers try these in this order. A live broker may have stepped back. */
-enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
-
-/* Whether the broker may get a new replica. A leaving one never may. */
-bool placement_accepts(const struct broker *broker,
-                       enum placement_demand demand);
-
-/* How many of the brokers `ids` are in the rack of broker. Brokers without a
- * rack share one. */
-int32_t placement_count_in_rack(const struct brokers *cluster,
-                                const int32_t *ids, int32_t count,
-                                const struct broker *broker);
+/* How badly the broker suits a partition with the replicas `ids`. The replicas
+ * in its rack count most, because a placement outlasts a sick disk; then
+ * whether it has stepped back. Brokers without a rack share one. */
+int32_t placement_cost(const struct brokers *cluster, const int32_t *ids,
+                       int32_t count, const struct broker *broker);
 
 /* What a topic gets that does not say otherwise: min(3, brokers). */
 int16_t placement_default_replicas(int32_t brokers_count);

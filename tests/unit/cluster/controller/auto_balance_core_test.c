@@ -209,6 +209,23 @@ static void new_partitions_avoid_brokers_that_are_down_or_leaving(void **unused)
     world_fini(&w);
 }
 
+/* A placement stays, and a disk may recover within seconds. */
+static void racks_count_more_than_a_sick_disk(void **unused)
+{
+    struct world w = {0};
+
+    begin_with_a_slow_disk(&w, "13");
+    ((struct broker *)(uintptr_t)brokers_find(w.state.brokers, 2))->rack =
+        STR_LIT("b");
+    assert_non_null(strchr(place(&w, 2), '2'));
+    assert_null(strchr(place(&w, 1), '2'));
+    assert_string_equal(with_factor(&w, 3), "132");
+    world_change(&w, 1, BROKER_CHANGE_LEAVE);
+    tend(&w);
+    SHOWS(&w, "1 of 321 isr 13 min 2 +2 -1");
+    world_fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +238,7 @@ int main(void)
         cmocka_unit_test(only_so_many_partitions_copy_at_one_time),
         cmocka_unit_test(a_preferred_replica_leads_once_it_is_in_sync),
         cmocka_unit_test(new_partitions_avoid_brokers_that_are_down_or_leaving),
+        cmocka_unit_test(racks_count_more_than_a_sick_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
