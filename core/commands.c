@@ -369,8 +369,9 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_query_options),
      .run = list_verb_pipelines},
     {.name = "broker list",
-     .about = "Lists the brokers with their addresses. `tidemark cluster "
-              "status` has their\nproblems.",
+     .about = "Lists the brokers with their addresses, and names those that "
+              "have stepped back.\n`tidemark cluster status` has all their "
+              "problems.",
      .example = "tidemark broker list",
      OPTIONS(cli_query_options),
      .run = list_verb_brokers},

@@ -548,8 +548,7 @@ static enum err leave_run(struct cluster_verb *job, struct party *party)
     if (!args_has(job->cli.args, "force")) {
         err = cluster_room_check(&plan.room,
                                  ". Another broker may also join first. With "
-                                 "--force, the moves start anyway, and wait "
-                                 "while they lack room",
+                                 "--force, the moves start anyway",
                                  &job->cli.why);
     }
     if (err || !cluster_agree(&job->cli, party->count == 1

@@ -32,6 +32,23 @@ struct cluster_room cluster_room_begin(struct cluster_view *view)
                                sizeof(struct cluster_room_broker))};
 }
 
+/* Whether a move deletes a replica on a live broker with a healthy disk. */
+static bool room_drops_healthy(const struct brokers *brokers,
+                               const struct topic_partition *p,
+                               const int32_t *target, int32_t count)
+{
+    for (int32_t i = 0; i < p->replicas_count; i++) {
+        int32_t id = p->replicas[i];
+
+        if (!broker_ids_have(target, count, id) &&
+            brokers_is_live(brokers, id) &&
+            !brokers_has_stepped_back(brokers, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int64_t cluster_room_add(struct cluster_room *room,
                          const struct cluster_partition *p,
                          const int32_t *target, int32_t count)
@@ -48,9 +65,12 @@ int64_t cluster_room_add(struct cluster_room *room,
             room->brokers[i].freed_bytes += room_stored(p, id);
             room->freed_bytes += room_stored(p, id);
         } else if (is_new) {
-            room->brokers[i].gets_replica |= !cluster_partition_is_on(p, id);
             room->brokers[i].copied_bytes += cluster_room_to_copy(p, id);
             room->copied_bytes += cluster_room_to_copy(p, id);
+            if (!cluster_partition_is_on(p, id) &&
+                room_drops_healthy(brokers, p->is, target, count)) {
+                room->brokers[i].arrival = p->topic;
+            }
         }
     }
     return room->copied_bytes - before;
@@ -146,7 +166,6 @@ struct str cluster_room_json(const struct cluster_room *room)
     return json;
 }
 
-/* A move deletes a healthy replica, so its new one needs a healthy disk. */
 static enum err room_check_health(const struct cluster_room *room,
                                   const char *more, struct why *why)
 {
@@ -154,14 +173,14 @@ static enum err room_check_health(const struct cluster_room *room,
 
     for (int32_t i = 0; i < brokers->count; i++) {
         int32_t id = brokers->items[i].id;
+        const struct topic *arrival = room->brokers[i].arrival;
 
-        if (room->brokers[i].gets_replica &&
-            brokers_has_stepped_back(brokers, id)) {
+        if (arrival != NULL && brokers_has_stepped_back(brokers, id)) {
             return why_set(why, ERR_INVALID,
                            "broker %d has stepped back because of its disk, "
-                           "and the plan moves replicas to it: wait until it "
-                           "is back or has left%s",
-                           id, more);
+                           "but would get a replica of \"%s\": wait until it "
+                           "returns, or let it leave first%s",
+                           id, arrival->name.ptr, more);
         }
     }
     return ERR_NONE;

@@ -8,7 +8,8 @@
 struct cluster_room_broker {
     int64_t copied_bytes; /* it has yet to copy */
     int64_t freed_bytes;  /* it will delete */
-    bool gets_replica;    /* through a move that has not begun */
+    /* A topic whose healthy replica a new move brings here, or NULL. */
+    const struct topic *arrival;
 };
 
 /* The sums of some moves. In the arena of the view. */
@@ -33,8 +34,9 @@ int64_t cluster_room_add(struct cluster_room *room,
 void cluster_room_print(const struct cluster_room *room);
 /* The same as a JSON array. */
 struct str cluster_room_json(const struct cluster_room *room);
-/* Errors: ERR_FULL (a broker lacks room), ERR_INVALID (a broker that has
- * stepped back would get a replica). more: further remedies, or "". */
+/* more: further remedies, or "".
+ * Errors: ERR_FULL (a broker lacks room), ERR_INVALID (a healthy replica would
+ * move to a broker that has stepped back). */
 MUST_USE enum err cluster_room_check(const struct cluster_room *room,
                                      const char *more, struct why *why);
 

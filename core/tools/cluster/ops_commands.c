@@ -89,7 +89,7 @@ static const struct args_option cluster_join_options[] = {
 };
 
 static const struct args_option cluster_leave_options[] = {
-    {"force", NULL, "accept too few replicas, too little space or a bad disk"},
+    {"force", NULL, "accept too few replicas, and full or slow disks"},
     CLI_CHANGE,
     CLUSTER_TIMEOUT,
     CLI_JSON,

@@ -180,8 +180,8 @@ static int list_run(const struct args *args, const char *query,
     return cli_end(&cli);
 }
 
-/* Below feature level 11, `brokers` lacks `stepped_back`, and the name then
- * means the column of the outer query. */
+/* Below feature level 11, `brokers` lacks `stepped_back`, and SQLite then
+ * uses the NULL column of the outer query. */
 int list_verb_brokers(const struct args *args)
 {
     return list_run(
@@ -192,7 +192,8 @@ int list_verb_brokers(const struct args *args)
         "    from (select * from broker_listeners l"
         "    where l.broker_id = b.broker_id order by place))"
         "    as \"" LIST_NAMES "addresses\","
-        "  (select 'it has stepped back, because its disk is ' || stepped_back"
+        "  (select 'this broker has stepped back, because its disk is '"
+        "    || stepped_back"
         "    || '; see `tidemark cluster status`' from brokers"
         "    where broker_id = b.broker_id and state = 'live') as problem "
         "from (select broker_id, state, rack, null as stepped_back"

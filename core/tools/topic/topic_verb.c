@@ -291,11 +291,15 @@ static enum err topic_verb_delete_run(struct cli *cli, const struct map *sizes)
 static const char *topic_verb_say_freed(struct cli *cli)
 {
     struct arena *arena = cli->args->arena;
+    struct map sizes = topic_verb_measure(cli);
     int64_t bytes = 0;
+    struct str name;
+    void *freed;
 
-    for (size_t i = 0; i < cli->args->operand_count; i++) {
-        bytes += freed_by_deletion(cli, str_of(cli->args->operands[i])).bytes;
+    for (size_t at = 0; map_next(&sizes, &at, &name, &freed);) {
+        bytes += ((const struct freed *)freed)->bytes;
     }
+    map_fini(&sizes);
     return bytes == 0 ? ""
                       : arena_printf(arena, ", which frees %s",
                                      units_size_about(arena, bytes))

@@ -208,6 +208,18 @@ def test_a_broker_that_has_stepped_back_can_leave(new_cluster):
     assert values_of(cluster) == values
 
 
+def test_a_dead_broker_can_leave_beside_a_sick_one(new_cluster):
+    cluster = new_cluster(4)
+    disks = start_with_disks(cluster)
+    place(cluster, "t", [3, 1, 2])
+    place(cluster, "three", [1, 2, 4])
+    write_until_slow(cluster, disks, 3)
+    cluster[4].kill()
+    cluster.wait_brokers()
+    cluster[1].cli("cluster", "leave", 4, "--yes", "--data", cluster[1].data)
+    assert sorted(cluster.partition("three")["ReplicaNodes"]) == [1, 2, 3]
+
+
 def test_the_only_healthy_broker_can_leave(new_cluster):
     cluster = new_cluster(2)
     disks = start_with_disks(cluster)

@@ -115,11 +115,11 @@ def test_moves_avoid_a_sick_disk(new_cluster):
     assert "broker 3 has stepped back" in good.cli(*balance, status=1).stderr
     listed = rows(good, "broker", "list")
     assert [row["broker"] for row in listed if row["problem"]] == [3]
-    assert "its disk is slow" in listed[2]["problem"]
+    assert "disk is slow" in listed[2]["problem"]
 
     leave = "cluster", "leave", 4, "--yes", "--data", good.data
     refusal = good.cli(*leave, status=1).stderr
-    assert "broker 3 has stepped back" in refusal
+    assert 'would get a replica of "three"' in refusal
     assert "--force" in refusal
     assert not moves(good)
     good.cli(*leave, "--force")

@@ -115,7 +115,7 @@ def test_the_question_of_a_deletion_has_its_size(start_broker):
     cli = Cli(broker.bootstrap)
     for topic in "ab":
         cli.run("produce", topic, "x" * 100_000)
-    for topics, size in (["a"], "97."), (["a", "b"], "195."):
+    for topics, size in (["a"], "97."), (["a", "b", "a"], "195."):
         asked = on_a_terminal(cli, "n", "topic", "delete", *topics)[2]
         assert f" records, which frees {size}" in asked
 
