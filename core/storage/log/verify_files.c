@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "base/trace.h"
 #include "base/must.h"
 #include "storage/log/log_rebuild.h"
 #include "storage/files/names.h"
@@ -32,7 +33,7 @@ struct files {
     bool had_damage;
     bool had_state; /* it had stored producer-state, and was never cut */
     bool may_lack_state;
-    bool has_unwritten_state; /* a power cut or a full disk explains its lack */
+    bool has_unwritten_state; /* a power cut explains that it is missing */
     /* Read: */
     enum err err; /* the files cannot be judged */
     struct epochs epochs;
@@ -207,11 +208,8 @@ static void files_run(struct work *work)
         files_is_wrong(f, err) || (err && f->had_state && !f->may_lack_state);
     f->has_state = f->has_state || !err;
     f->has_unwritten_state =
-        err == ERR_NOT_FOUND &&
-        ((!f->had_state &&
-          (log->loaded.seal != SMALL_FILES_SEALED || f->job->cuts > 0)) ||
-         disk_free_bytes(disk, log->folder) <
-             (uint64_t)log->config.reserve_bytes);
+        err == ERR_NOT_FOUND && !f->had_state &&
+        (log->loaded.seal != SMALL_FILES_SEALED || f->job->cuts > 0);
 }
 
 /* ---- on the owner loop ---- */
@@ -487,6 +485,25 @@ static void files_set_strays_aside(const struct files *f)
     }
 }
 
+/* The sync drops a state for which the disk has no space. */
+static void files_note_state(struct files *f)
+{
+    const struct log *log = f->job->log;
+
+    if (f->has_unwritten_state) {
+        return;
+    }
+    if (disk_free_bytes(log->env->disk, log->folder) > log->state_bytes) {
+        verify_note_rebuilt(f->job, NAMES_STATE, "it was missing or wrong");
+    } else {
+        trace(TRACE_WARN,
+              "\"%s/" NAMES_STATE "\" is missing or wrong, and the disk has no "
+              "space for it: no record is lost, and the next verification "
+              "tries again",
+              log->folder);
+    }
+}
+
 static enum err files_mend(struct files *f, struct why *why)
 {
     struct verify_job *job = f->job;
@@ -502,8 +519,9 @@ static enum err files_mend(struct files *f, struct why *why)
             continue;
         }
         err = files_table[i].rewrite(f, why);
-        if (!err && !(files_table[i].rewrite == files_rewrite_state &&
-                      f->has_unwritten_state)) {
+        if (files_table[i].rewrite == files_rewrite_state) {
+            files_note_state(f);
+        } else if (!err) {
             verify_note_rebuilt(job, files_table[i].name,
                                 "it was missing or wrong");
         }

@@ -310,13 +310,15 @@ def test_a_deletion_frees_a_full_disk_that_needs_a_snapshot(new_cluster, fits):
     cluster.wait_in_sync("t", copies=3)
     late.pause()
     cluster.wait_brokers()
-    commit_until_the_log_is_cut(cluster,
-                                cluster.create("other", 1 if fits else 12))
+    for topic in ["a"] if fits else ["a", "b"]:
+        commit_until_the_log_is_cut(cluster, cluster.create(topic, 12))
+    if fits:
+        run(other, "topic", "delete", "a", "--yes")  # with its offsets
     fill(volumes[late.id], but=0)
     run(other, "topic", "delete", "t", "--yes")
     late.resume()
     if not fits:
-        late.wait_says("three times the size of the controller's meta.db")
+        late.wait_says("free three times the size of the controller's meta.db")
         needed = 3 * (cluster.controller().data / "meta.db").stat().st_size
         filler = volumes[late.id].seen / "filler"
         os.truncate(filler, filler.stat().st_size - needed)
@@ -324,20 +326,28 @@ def test_a_deletion_frees_a_full_disk_that_needs_a_snapshot(new_cluster, fits):
     until("the space is free", lambda: volumes[late.id].left() > 20 * PIECE)
 
 
-def test_a_file_is_not_called_rebuilt_while_it_has_no_space(new_cluster):
+@pytest.mark.parametrize("is_missing,has_space", [
+    (True, False), (False, False), (True, True)])
+def test_a_file_is_called_rebuilt_only_if_it_has_space(new_cluster, is_missing,
+                                                       has_space):
     cluster = new_cluster(1)
     volume, one = start(cluster)[1], cluster[1]
-    write(cluster, cluster.create("t"), 4)
+    write(cluster, cluster.create("t"), 1)
     state = one.data / "log/t-0/producer-state"
     until("the file is stored", state.exists)
-    with open(volume.seen / "filler", "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, BYTES)  # nothing freed makes room
-    state.unlink()
-    run(one, "cluster", "verify")
-    assert "rebuilt" not in one.told()
-    (volume.seen / "filler").unlink()
-    run(one, "cluster", "verify")
-    until("the file is back", state.exists)
+    if has_space:
+        fill(volume, but=RESERVE - MIB)
+    else:  # so much that nothing which the broker frees makes room
+        with open(volume.seen / "filler", "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, BYTES)
+    if is_missing:
+        state.unlink()
+    else:
+        state.write_bytes(b"garbage")
+    assert ("rebuilt" in run(one, "cluster", "verify").stdout) == has_space
+    assert ("the disk has no space for it" in one.told()) != has_space
+    if has_space:
+        until("the file is back", state.exists)
 
 
 def wait_writable(cluster, topic, partitions=1):
