@@ -291,15 +291,11 @@ static enum err topic_verb_delete_run(struct cli *cli, const struct map *sizes)
 static const char *topic_verb_say_freed(struct cli *cli)
 {
     struct arena *arena = cli->args->arena;
-    struct map sizes = topic_verb_measure(cli);
     int64_t bytes = 0;
-    struct str name;
-    void *freed;
 
-    for (size_t at = 0; map_next(&sizes, &at, &name, &freed);) {
-        bytes += ((const struct freed *)freed)->bytes;
+    for (size_t i = 0; i < cli->args->operand_count; i++) {
+        bytes += freed_by_deletion(cli, str_of(cli->args->operands[i])).bytes;
     }
-    map_fini(&sizes);
     return bytes == 0 ? ""
                       : arena_printf(arena, ", which frees %s",
                                      units_size_about(arena, bytes))
@@ -387,14 +383,33 @@ static bool topic_verb_agree(struct cli *cli)
     return cli_agree(cli, "nothing was deleted", topic_verb_question(cli).ptr);
 }
 
+/* A broker refuses a topic that a request names twice. */
+static struct args topic_verb_drop_repeats(const struct args *args)
+{
+    struct args unique = *args;
+    struct map seen = {0};
+
+    unique.operands =
+        arena_array(args->arena, args->operand_count, sizeof(char *));
+    unique.operand_count = 0;
+    for (size_t i = 0; i < args->operand_count; i++) {
+        if (map_put(&seen, str_of(args->operands[i]), &unique) == NULL) {
+            unique.operands[unique.operand_count++] = args->operands[i];
+        }
+    }
+    map_fini(&seen);
+    return unique;
+}
+
 int topic_verb_delete(const struct args *args)
 {
-    struct cli cli = {.args = args};
+    const struct args unique = topic_verb_drop_repeats(args);
+    struct cli cli = {.args = &unique};
 
     if (args_has(args, "dry-run") && cli_open_client(&cli)) {
-        for (size_t i = 0; i < args->operand_count; i++) {
+        for (size_t i = 0; i < unique.operand_count; i++) {
             cli_check(&cli,
-                      topic_verb_preview(&cli, str_of(args->operands[i])));
+                      topic_verb_preview(&cli, str_of(unique.operands[i])));
         }
         if (cli_is_ok(&cli)) {
             topic_verb_warn(&cli);

@@ -118,6 +118,7 @@ def test_the_question_of_a_deletion_has_its_size(start_broker):
     for topics, size in (["a"], "97."), (["a", "b", "a"], "195."):
         asked = on_a_terminal(cli, "n", "topic", "delete", *topics)[2]
         assert f" records, which frees {size}" in asked
+    assert len(cli.lines("topic", "delete", "--yes", "a", "b", "a")) == 2
 
 
 def first_offsets(cli, topic):
