@@ -229,13 +229,12 @@ static void image_in_refuse(struct image_transfers *t,
         owner->lacks_room(owner->arg);
     }
     if (++t->in.full_count == 2) {
-        trace(
-            TRACE_WARN,
-            "cluster: a snapshot of the metadata does not fit into \"%s\", "
-            "so no deletion reaches this broker: enlarge the volume or remove "
-            "other programs' files, for three times the size of the "
-            "controller's meta.db",
-            t->folder);
+        trace(TRACE_WARN,
+              "cluster: a snapshot of the metadata does not fit into \"%s\", "
+              "so no deletion reaches this broker: free three times the size "
+              "of the controller's meta.db, by enlarging the volume or "
+              "removing other programs' files",
+              t->folder);
     }
 }
 
