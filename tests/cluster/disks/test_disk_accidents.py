@@ -8,7 +8,11 @@ from damage import ALL, COUNT, consume, fill, segment_files, wait_whole
 from folders import follow_remedy, remedy, said
 from metadata import commit_large_offsets, equal_tables
 from placing import moves, place, reassign
-from sick_disks import start_with_disks, wait_stepped_back
+from sick_disks import (
+    start_with_disks,
+    wait_stepped_back,
+    write_until_slow,
+)
 from slow import blocking
 from volumes import MadeUp
 from volumes import fill as fill_volume
@@ -29,20 +33,6 @@ def three(new_cluster):
 def restart(node, disks):
     node.spawn(**disks[node.id].env)
     assert node.serves(), node.told()
-
-
-def write_until_slow(cluster, disks, sick):
-    """Returns the records of "t", whose writes have made it step back."""
-    disks[sick].set(sync_ms=300)
-    values = []
-
-    def has_stepped_back():
-        values.append(b"%d" % len(values))
-        cluster.produce("t", values[-1:], producer=(7, 0, len(values) - 1))
-        return "steps back" in said(cluster[sick])
-
-    until("it steps back", has_stepped_back)
-    return values
 
 
 def values_of(cluster, topic="t"):

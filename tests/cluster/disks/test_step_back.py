@@ -9,7 +9,12 @@ from lanes import PARTITIONS, TOPIC
 from partitioning import CONFIG, producing, write_plugin
 from placing import elect_leaders, moves, place, reassign
 from reports import get, listen_for_prometheus, rows, status
-from sick_disks import start_with_disks, stepped_back, wait_stepped_back
+from sick_disks import (
+    start_with_disks,
+    stepped_back,
+    wait_stepped_back,
+    write_until_slow,
+)
 from volumes import MadeUp
 from volumes import fill as fill_volume
 
@@ -104,13 +109,8 @@ def test_moves_avoid_a_sick_disk(new_cluster):
     place(cluster, "alone", [1], [1], [1], [4], [4], [4])
     place(cluster, "t", [3, 1, 2])
     place(cluster, "three", [4, 1, 2])
-    disks[3].set(sync_ms=300)
-
-    def has_stepped_back():
-        cluster.produce("t", [b"v"])
-        return stepped_back(good) == {3: "slow"}
-
-    until("broker 3 has stepped back", has_stepped_back)
+    write_until_slow(cluster, disks, 3)
+    wait_stepped_back(good, {3: "slow"})
     balance = "cluster", "balance", "--yes", "--data", good.data
     assert "broker 3 has stepped back" in good.cli(*balance, status=1).stderr
     listed = rows(good, "broker", "list")

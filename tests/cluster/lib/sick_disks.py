@@ -1,6 +1,7 @@
 """Starts brokers whose disks can crawl and fail reads, and watches them."""
 
 import slow
+from folders import said
 from reports import sql
 
 from cluster import until
@@ -28,3 +29,17 @@ def wait_stepped_back(node, wanted):
         lambda: stepped_back(node) == wanted,
         pause=0.5,
     )
+
+
+def write_until_slow(cluster, disks, sick):
+    """Returns the records of "t", whose writes have made it step back."""
+    disks[sick].set(sync_ms=300)
+    values = []
+
+    def has_stepped_back():
+        values.append(b"%d" % len(values))
+        cluster.produce("t", values[-1:], producer=(7, 0, len(values) - 1))
+        return "steps back" in said(cluster[sick])
+
+    until("it steps back", has_stepped_back)
+    return values

@@ -121,6 +121,14 @@ def test_the_question_of_a_deletion_has_its_size(start_broker):
     assert len(cli.lines("topic", "delete", "--yes", "a", "b", "a")) == 2
 
 
+@pytest.mark.ours
+def test_brokers_are_listed_before_they_can_step_back(start_broker):
+    """At this level, meta.db lacks brokers.stepped_back."""
+    broker = start_broker(**{"cluster.max_feature_level": 10})
+    row = json.loads(Cli(broker.bootstrap).run("broker", "list", "--json"))
+    assert (row["state"], row["problem"]) == ("live", None)
+
+
 def first_offsets(cli, topic):
     told = json.loads(cli.run("topic", "describe", topic, "--json"))
     return [p["first_offset"] for p in told["partitions"]]
