@@ -119,7 +119,8 @@ static int64_t marker_put(struct copy *copy, const struct gate_txn *txn,
         .is_commit = txn->state == GATE_COMMIT,
         .header = {.attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL,
                    .producer_id = open->producer_id,
-                   .producer_epoch = MAX(txn->epoch, open->producer_epoch),
+                   .producer_epoch =
+                       (int16_t)MAX(txn->epoch, open->producer_epoch),
                    .base_sequence = -1,
                    .record_count = 1}};
 

@@ -410,7 +410,7 @@ static void gate_set(struct gates *gates, struct gate *gate,
     gate_clear(gates, gate, ERR_INVALID_TXN_STATE);
     gate->txn = *txn;
     if (before.state == GATE_OPEN) {
-        before.epoch = MAX(before.epoch, txn->epoch);
+        before.epoch = (int16_t)MAX(before.epoch, txn->epoch);
         gates_emit(gates,
                    (struct gate_effect){.kind = GATE_CLOSED, .txn = before});
     }

@@ -89,7 +89,8 @@ void gate_markers_write(struct replica *replica, const struct gate_txn *txn,
 
         marker->job = job;
         marker_write(marker->batch, open.items[i].producer_id,
-                     MAX(txn->epoch, open.items[i].producer_epoch), &control);
+                     (int16_t)MAX(txn->epoch, open.items[i].producer_epoch),
+                     &control);
         marker->append =
             (struct log_append){.batch = marker->batch,
                                 .bytes = MARKER_BYTES,

@@ -191,7 +191,7 @@ static void warnings_check_single(const struct settings *settings, FILE *out)
     int16_t most = settings->defaults.replication_factor;
 
     for (size_t i = 0; i < settings->topic_count; i++) {
-        most = MAX(most, settings->topics[i].replication_factor);
+        most = (int16_t)MAX(most, settings->topics[i].replication_factor);
     }
     if (most > 1 && settings->cluster.mesh.peer_count == 0) {
         fprintf(out,

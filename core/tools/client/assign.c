@@ -45,8 +45,7 @@ static enum err assign_read(struct assign_state *state, struct arena *arena,
     version = reader_i16(&r);
     consumer_protocol_subscription_init(&state->subscription);
     consumer_protocol_subscription_decode(
-        &r, arena, MIN(MAX(version, (int16_t)0), (int16_t)3),
-        &state->subscription);
+        &r, arena, (int16_t)MIN(MAX(version, 0), 3), &state->subscription);
     if (r.failed) {
         return why_set(why, ERR_MALFORMED,
                        "the subscription of member \"%.*s\" cannot be read",

@@ -191,7 +191,7 @@ enum err exchange_begin(struct exchange *x, struct connection *connection,
     x->connection = connection;
     x->api = api_find((int16_t)key);
     must(x->api != NULL);
-    x->version = MIN(version_max, range.max);
+    x->version = (int16_t)MIN(version_max, range.max);
     if (range.min > range.max || x->version < range.min) {
         return why_set(why, ERR_UNSUPPORTED,
                        "%s does not offer %s in a version that this tool knows",

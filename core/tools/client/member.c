@@ -256,7 +256,7 @@ static enum err member_take(struct member *member, struct str bytes,
     version = reader_i16(&r);
     consumer_protocol_assignment_init(&assignment);
     consumer_protocol_assignment_decode(
-        &r, &arena, MIN(MAX(version, (int16_t)0), (int16_t)3), &assignment);
+        &r, &arena, (int16_t)MIN(MAX(version, 0), 3), &assignment);
     for (int32_t i = 0; !r.failed && i < assignment.assigned_partitions_count;
          i++) {
         const struct consumer_protocol_assignment_topic_partition *given =

@@ -28,6 +28,23 @@ static void must_aborts_when_it_does_not_hold_and_only_then(void **state)
     assert_false(fixture_aborts(break_a_promise, &one));
 }
 
+/* Like a size that another thread raises between two looks. */
+static int grow(int *size)
+{
+    return (*size)++;
+}
+
+static void min_and_max_evaluate_each_argument_once(void **state)
+{
+    int size = 5;
+
+    assert_int_equal(MIN(5, grow(&size)), 5);
+    assert_int_equal(MIN(grow(&size), 9), 6);
+    assert_int_equal(MAX(grow(&size), MIN(0, 1)), 7);
+    assert_int_equal(MAX(0, grow(&size)), 8);
+    assert_int_equal(size, 9);
+}
+
 static void detail_is_set_and_wrapped_outwards(void **state)
 {
     struct why why;
@@ -329,6 +346,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(must_aborts_when_it_does_not_hold_and_only_then),
+        cmocka_unit_test(min_and_max_evaluate_each_argument_once),
         cmocka_unit_test(detail_is_set_and_wrapped_outwards),
         cmocka_unit_test(detail_that_is_too_long_is_cut),
         cmocka_unit_test(errors_have_names_and_codes_for_the_wire),

@@ -87,7 +87,8 @@ static struct str random_frame(int16_t key, int16_t version, uint64_t *seed,
 {
     const struct wire_message *message = request_of(key);
     const struct api_info *info = api_find(key);
-    int16_t known = MIN(MAX(version, info->version_min), info->version_max);
+    int16_t known =
+        (int16_t)MIN(MAX(version, info->version_min), info->version_max);
     struct request_header header = {.request_api_key = key,
                                     .request_api_version = version,
                                     .correlation_id = 7,
