@@ -134,17 +134,21 @@ enum err placement_make(const struct brokers *brokers, int32_t partitions,
 
 enum placement_demand { PLACEMENT_HEALTHY, PLACEMENT_LIVE, PLACEMENT_ANY };
 
+static bool placement_meets(const struct broker *broker,
+                            enum placement_demand demand)
+{
+    return !broker->is_leaving &&
+           (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
+           (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE);
+}
+
 static void placement_select(const struct brokers *cluster,
                              enum placement_demand demand, struct brokers *out)
 {
     out->count = 0;
     for (int32_t i = 0; i < cluster->count; i++) {
-        const struct broker *broker = &cluster->items[i];
-
-        if (!broker->is_leaving &&
-            (demand >= PLACEMENT_ANY || broker->state == BROKER_LIVE) &&
-            (demand >= PLACEMENT_LIVE || broker->fault == BROKER_FAULT_NONE)) {
-            out->items[out->count++] = *broker;
+        if (placement_meets(&cluster->items[i], demand)) {
+            out->items[out->count++] = cluster->items[i];
         }
     }
 }
@@ -154,6 +158,34 @@ static int32_t placement_spread(struct brokers *usable, int16_t replicas)
 {
     return MIN(placement_racks(usable, &usable->arena).count,
                (int32_t)replicas);
+}
+
+/* Adds the live broker with the lowest cost. False: none is left. */
+static bool placement_add_next(const struct brokers *cluster,
+                               struct brokers *usable)
+{
+    int32_t *ids =
+        arena_array(&usable->arena, (size_t)usable->count, sizeof(*ids));
+    const struct broker *best = NULL;
+    int32_t best_cost = INT32_MAX;
+
+    for (int32_t i = 0; i < usable->count; i++) {
+        ids[i] = usable->items[i].id;
+    }
+    for (int32_t i = 0; i < cluster->count; i++) {
+        const struct broker *broker = &cluster->items[i];
+        int32_t cost = placement_cost(cluster, ids, usable->count, broker);
+
+        if (cost < best_cost && placement_meets(broker, PLACEMENT_LIVE) &&
+            !broker_ids_have(ids, usable->count, broker->id)) {
+            best = broker;
+            best_cost = cost;
+        }
+    }
+    if (best != NULL) {
+        usable->items[usable->count++] = *best;
+    }
+    return best != NULL;
 }
 
 enum err placement_choose(const struct brokers *cluster, int32_t partitions,
@@ -169,12 +201,12 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
     placement_select(cluster, PLACEMENT_LIVE, &usable);
     racks = placement_spread(&usable, replicas);
     placement_select(cluster, PLACEMENT_HEALTHY, &usable);
-    if (usable.count < replicas ||
-        placement_spread(&usable, replicas) < racks) {
-        placement_select(cluster, PLACEMENT_LIVE, &usable);
-    }
-    if (usable.count < replicas) {
-        placement_select(cluster, PLACEMENT_ANY, &usable);
+    while (usable.count < replicas ||
+           placement_spread(&usable, replicas) < racks) {
+        if (!placement_add_next(cluster, &usable)) {
+            placement_select(cluster, PLACEMENT_ANY, &usable);
+            break;
+        }
     }
     err = placement_make(&usable, partitions, replicas, start, out, why);
     arena_reset(&usable.arena);

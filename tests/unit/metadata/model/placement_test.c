@@ -146,10 +146,41 @@ static void defaults_follow_the_number_of_brokers(void **unused)
     assert_int_equal(placement_default_min_insync(5), 3);
 }
 
+/* Healthy: 1 and 4 in rack a. Sick: 2 in rack a, 3 in b, and 5 in c. */
+static void a_partition_gets_only_the_sick_brokers_that_it_needs(void **unused)
+{
+    static const int32_t ids[] = {1, 2, 3, 4, 5};
+    static const char *const racks[] = {"a", "a", "b", "a", "c"};
+    static const int needed[] = {[1] = 0, [2] = 1, [3] = 2, [4] = 2, [5] = 3};
+    struct brokers *list = brokers_of(ids, racks, 5);
+
+    for (int i = 0; i < 5; i++) {
+        list->items[i].state = BROKER_LIVE;
+        list->items[i].fault =
+            ids[i] == 1 || ids[i] == 4 ? BROKER_FAULT_NONE : BROKER_FAULT_SLOW;
+    }
+    for (int16_t replicas = 1; replicas <= 5; replicas++) {
+        for (uint64_t start = 0; start < 12; start++) {
+            int32_t out[5];
+            int sick = 0;
+
+            assert_int_equal(
+                placement_choose(list, 1, replicas, start, out, NULL),
+                ERR_NONE);
+            for (int i = 0; i < replicas; i++) {
+                sick += out[i] != 1 && out[i] != 4;
+            }
+            assert_int_equal(sick, needed[replicas]);
+        }
+    }
+    brokers_unref(list);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_broker_takes_all),
+        cmocka_unit_test(a_partition_gets_only_the_sick_brokers_that_it_needs),
         cmocka_unit_test(what_cannot_be_placed_is_refused),
         cmocka_unit_test(three_brokers_lead_in_turn),
         cmocka_unit_test(replicas_go_over_the_racks_first),
