@@ -34,6 +34,7 @@ struct files {
     bool had_state; /* it had stored producer-state, and was never cut */
     bool may_lack_state;
     bool has_unwritten_state; /* a power cut explains that it is missing */
+    size_t state_bytes;       /* of the state that replaces it */
     /* Read: */
     enum err err; /* the files cannot be judged */
     struct epochs epochs;
@@ -229,12 +230,16 @@ static bool files_may_lack_state(const struct log *log)
            log_is_tiny(log);
 }
 
-/* The file is written with the next sync. */
-static void files_store_state(struct log *log)
+/* The next sync writes the file. Returns its size. */
+static size_t files_store_state(struct log *log)
 {
-    flush_file(&log->flush,
-               log_state_file(log, NAMES_STATE, log->end_offset, true));
+    struct point_file *file =
+        log_state_file(log, NAMES_STATE, log->end_offset, true);
+    size_t bytes = file == NULL ? 0 : file->count;
+
+    flush_file(&log->flush, file);
     log_flush(log);
+    return bytes;
 }
 
 void verify_replace_state(struct verify_job *job, int64_t offset)
@@ -253,7 +258,7 @@ void verify_replace_state(struct verify_job *job, int64_t offset)
             verify_note_rebuilt(job, strrchr(path, '/') + 1,
                                 "it was damaged; " NAMES_STATE " replaces it");
         }
-        files_store_state(job->log);
+        (void)files_store_state(job->log);
     }
 }
 
@@ -437,7 +442,7 @@ static bool files_state_is_wrong(const struct files *f)
 static enum err files_rewrite_state(struct files *f, struct why *why)
 {
     (void)why;
-    files_store_state(f->job->log);
+    f->state_bytes = files_store_state(f->job->log);
     return ERR_NONE;
 }
 
@@ -493,7 +498,7 @@ static void files_note_state(struct files *f)
     if (f->has_unwritten_state) {
         return;
     }
-    if (disk_free_bytes(log->env->disk, log->folder) > log->state_bytes) {
+    if (disk_free_bytes(log->env->disk, log->folder) > f->state_bytes) {
         verify_note_rebuilt(f->job, NAMES_STATE, "it was missing or wrong");
     } else {
         trace(TRACE_WARN,

@@ -22,6 +22,7 @@ from waiting import BEFORE_TIMERS
 MIB = 1 << 20
 HEADROOM = BYTES * 15 // 100
 PIECE = 500_000
+NO_SPACE = "the disk has no space for it"
 
 
 def start(cluster, *nodes):
@@ -326,6 +327,20 @@ def test_a_deletion_frees_a_full_disk_that_needs_a_snapshot(new_cluster, fits):
     until("the space is free", lambda: volumes[late.id].left() > 20 * PIECE)
 
 
+def is_called_rebuilt(node, state, is_missing):
+    """Harms the file until a verification reports it. While the broker still
+    stores its first state, a missing file counts as not yet written."""
+    def verify():
+        if is_missing:
+            state.unlink(missing_ok=True)
+        else:
+            state.write_bytes(b"garbage")
+        said = run(node, "cluster", "verify").stdout
+        return ("rebuilt" in said or NO_SPACE in node.told()) and [said]
+
+    return "rebuilt" in until("a report on the file", verify)[0]
+
+
 @pytest.mark.parametrize("is_missing,has_space", [
     (True, False), (False, False), (True, True)])
 def test_a_file_is_called_rebuilt_only_if_it_has_space(new_cluster, is_missing,
@@ -340,14 +355,27 @@ def test_a_file_is_called_rebuilt_only_if_it_has_space(new_cluster, is_missing,
     else:  # so much that nothing which the broker frees makes room
         with open(volume.seen / "filler", "wb") as file:
             os.posix_fallocate(file.fileno(), 0, BYTES)
-    if is_missing:
-        state.unlink()
-    else:
-        state.write_bytes(b"garbage")
-    assert ("rebuilt" in run(one, "cluster", "verify").stdout) == has_space
-    assert ("the disk has no space for it" in one.told()) != has_space
+    assert is_called_rebuilt(one, state, is_missing) == has_space
+    assert (NO_SPACE in one.told()) != has_space
     if has_space:
         until("the file is back", state.exists)
+
+
+def test_a_large_file_is_not_called_rebuilt_after_a_restart(new_cluster):
+    cluster = new_cluster(1)
+    volume, one = start(cluster)[1], cluster[1]
+    cluster.create("t")
+    for number in range(6000):
+        cluster.produce("t", [b"x"], producer=(number, 0, 0))
+    one.stop()
+    one.spawn(**volume.start)
+    assert one.serves(), one.told()
+    state = one.data / "log/t-0/producer-state"
+    assert state.stat().st_size > 64 << 10
+    state.write_bytes(b"garbage")
+    fill(volume, but=16 << 10)
+    if is_called_rebuilt(one, state, False):  # the broker has freed more
+        until("the file is back", lambda: state.stat().st_size > 64 << 10)
 
 
 def wait_writable(cluster, topic, partitions=1):
