@@ -182,8 +182,9 @@ server_split_timestamp_limit(struct describe_configs_response_result result,
 
         if (values[i].ptr != limit.value.ptr) {
             limit.value = values[i];
-            limit.config_source =
-                (int8_t)MIN(limit.config_source, old.config_source);
+            if (old.config_source < limit.config_source) {
+                limit.config_source = old.config_source;
+            }
         }
         result.configs[result.configs_count++] = limit;
     }
