@@ -160,32 +160,45 @@ static int32_t placement_spread(struct brokers *usable, int16_t replicas)
                (int32_t)replicas);
 }
 
-/* Adds the live broker with the lowest cost. False: none is left. */
-static bool placement_add_next(const struct brokers *cluster,
+static bool placement_suffices(struct brokers *usable, int16_t replicas,
+                               int32_t racks)
+{
+    return usable->count >= replicas &&
+           placement_spread(usable, replicas) >= racks;
+}
+
+/* Adds another live broker of the lowest cost; equal ones take turns. */
+static void placement_add_next(const struct brokers *cluster, uint64_t turn,
                                struct brokers *usable)
 {
-    int32_t *ids =
-        arena_array(&usable->arena, (size_t)usable->count, sizeof(*ids));
-    const struct broker *best = NULL;
+    size_t most = (size_t)cluster->count;
+    int32_t *ids = arena_array(&usable->arena, most, sizeof(*ids));
+    int32_t *best = arena_array(&usable->arena, most, sizeof(*best));
     int32_t best_cost = INT32_MAX;
+    uint64_t best_count = 0;
 
     for (int32_t i = 0; i < usable->count; i++) {
         ids[i] = usable->items[i].id;
     }
     for (int32_t i = 0; i < cluster->count; i++) {
         const struct broker *broker = &cluster->items[i];
-        int32_t cost = placement_cost(cluster, ids, usable->count, broker);
+        int32_t cost;
 
-        if (cost < best_cost && placement_meets(broker, PLACEMENT_LIVE) &&
-            !broker_ids_have(ids, usable->count, broker->id)) {
-            best = broker;
+        if (!placement_meets(broker, PLACEMENT_LIVE) ||
+            broker_ids_have(ids, usable->count, broker->id)) {
+            continue;
+        }
+        cost = placement_cost(cluster, ids, usable->count, broker);
+        if (cost < best_cost) {
             best_cost = cost;
+            best_count = 0;
+        }
+        if (cost == best_cost) {
+            best[best_count++] = i;
         }
     }
-    if (best != NULL) {
-        usable->items[usable->count++] = *best;
-    }
-    return best != NULL;
+    must(best_count > 0); /* all live brokers together suffice */
+    usable->items[usable->count++] = cluster->items[best[turn % best_count]];
 }
 
 enum err placement_choose(const struct brokers *cluster, int32_t partitions,
@@ -193,22 +206,33 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
                           struct why *why)
 {
     struct brokers usable = {0};
+    enum err err = ERR_NONE;
+    bool lacks_live;
     int32_t racks;
-    enum err err;
 
     usable.items = arena_array(&usable.arena, (size_t)cluster->count,
                                sizeof(*usable.items));
     placement_select(cluster, PLACEMENT_LIVE, &usable);
     racks = placement_spread(&usable, replicas);
-    placement_select(cluster, PLACEMENT_HEALTHY, &usable);
-    while (usable.count < replicas ||
-           placement_spread(&usable, replicas) < racks) {
-        if (!placement_add_next(cluster, &usable)) {
-            placement_select(cluster, PLACEMENT_ANY, &usable);
-            break;
+    lacks_live = usable.count < replicas;
+    placement_select(cluster, lacks_live ? PLACEMENT_ANY : PLACEMENT_HEALTHY,
+                     &usable);
+    if (lacks_live || partitions < 1 ||
+        placement_suffices(&usable, replicas, racks)) {
+        err = placement_make(&usable, partitions, replicas, start, out, why);
+    } else {
+        for (int32_t i = 0; !err && i < partitions; i++) {
+            struct brokers own = {.items = usable.items, .count = usable.count};
+            uint64_t turn = start + (uint64_t)i;
+
+            while (!placement_suffices(&own, replicas, racks)) {
+                placement_add_next(cluster, turn, &own);
+            }
+            err = placement_make(&own, 1, replicas, turn,
+                                 out + (size_t)i * (size_t)replicas, why);
+            arena_reset(&own.arena);
         }
     }
-    err = placement_make(&usable, partitions, replicas, start, out, why);
     arena_reset(&usable.arena);
     return err;
 }

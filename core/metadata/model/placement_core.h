@@ -27,8 +27,8 @@ MUST_USE enum err placement_make(const struct brokers *brokers,
 /* The same over the brokers of a cluster. Leaving brokers get no replicas;
  * brokers that have stepped back, and then those that are down, get some only
  * if there are too few others. Brokers that have stepped back also get some if
- * a partition would otherwise lie in fewer racks. Only as many of them are used
- * as a partition needs. */
+ * a partition would otherwise lie in fewer racks. Unless brokers that are down
+ * are needed, each partition gets as few sick disks as possible. */
 MUST_USE enum err placement_choose(const struct brokers *cluster,
                                    int32_t partitions, int16_t replicas,
                                    uint64_t start, int32_t *out,

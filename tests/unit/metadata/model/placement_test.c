@@ -176,11 +176,37 @@ static void a_partition_gets_only_the_sick_brokers_that_it_needs(void **unused)
     brokers_unref(list);
 }
 
+/* A placement outlasts the faults, so it must be even. */
+static void sick_brokers_share_the_partitions_that_need_one(void **unused)
+{
+    static const int32_t ids[] = {1, 2, 3, 4, 5, 6};
+    static const char *const racks[] = {"a", "a", "a", "b", "b", "b"};
+    struct brokers *list = brokers_of(ids, racks, 6);
+    int32_t out[12 * 3];
+    int held[7] = {0};
+
+    for (int i = 0; i < 6; i++) {
+        list->items[i].state = BROKER_LIVE;
+        list->items[i].fault = i < 3 ? BROKER_FAULT_NONE : BROKER_FAULT_SLOW;
+    }
+    assert_int_equal(placement_choose(list, 12, 3, 5, out, NULL), ERR_NONE);
+    for (size_t i = 0; i < ARRAY_COUNT(out); i++) {
+        held[out[i]]++;
+    }
+    for (int id = 1; id <= 6; id++) {
+        assert_int_equal(held[id], id <= 3 ? 8 : 4);
+    }
+    assert_int_equal(placement_choose(list, 0, 3, 5, out, NULL),
+                     ERR_INVALID_PARTITIONS);
+    brokers_unref(list);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_broker_takes_all),
         cmocka_unit_test(a_partition_gets_only_the_sick_brokers_that_it_needs),
+        cmocka_unit_test(sick_brokers_share_the_partitions_that_need_one),
         cmocka_unit_test(what_cannot_be_placed_is_refused),
         cmocka_unit_test(three_brokers_lead_in_turn),
         cmocka_unit_test(replicas_go_over_the_racks_first),
