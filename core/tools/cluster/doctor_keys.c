@@ -2,7 +2,7 @@
  * them. The records are read on a broker's machine: here, or else in a job. */
 #include "tools/cluster/doctor.h"
 
-#include "config/plan/key_problems.h"
+#include "config/trial/key_problems.h"
 #include "tools/client/ask.h"
 #include "tools/plan/planned.h"
 

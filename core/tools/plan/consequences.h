@@ -1,11 +1,11 @@
 /* consequences.h - warns of a command's change as `tidemark plan` would.
  *
- * config/plan/plan_judge.h has the form of a change. */
+ * config/trial/plan_judge.h has the form of a change. */
 #ifndef CLI_CONSEQUENCES_H
 #define CLI_CONSEQUENCES_H
 
 #include "base/jsonwrite.h"
-#include "config/plan/plan_judge.h"
+#include "config/trial/plan_judge.h"
 #include "tools/cli/cli.h"
 
 /* The JSON members for the disk space of a struct consequence. */

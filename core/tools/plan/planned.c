@@ -13,7 +13,7 @@
 #include "config/plan/alert_plan_write.h"
 #include "config/plan/plan_json.h"
 #include "config/plan/plan_print.h"
-#include "config/plan/plan_strict.h"
+#include "config/trial/plan_strict.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_json.h"
 #include "config/plan/subjects_write.h"

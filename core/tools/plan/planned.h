@@ -7,7 +7,7 @@
 #include "tools/cli/job_ask.h"
 #include "config/plan/plan_file.h"
 #include "config/plan/plan_failures_core.h"
-#include "config/plan/plan_look.h"
+#include "config/trial/plan_look.h"
 #include "config/plan/policy_ask.h"
 
 struct planned {

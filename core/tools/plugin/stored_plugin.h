@@ -4,7 +4,7 @@
 #ifndef CLI_PLUGIN_STORED_PLUGIN_H
 #define CLI_PLUGIN_STORED_PLUGIN_H
 
-#include "config/plan/plan_look.h"
+#include "config/trial/plan_look.h"
 #include "tools/cli/cli.h"
 
 /* An attachment of the plugin. */

@@ -1,0 +1,392 @@
+/* plan_paths.c - finds the fields of a view or a plugin that no sampled record
+ * has. Such a name is often a typo. */
+#include "config/trial/plan_look_private.h"
+
+#include "base/array.h"
+#include "config/plan/plan_private.h"
+#include "config/trial/plan_zeros.h"
+#include "config/settings/settings_schemas.h"
+#include "plugin/format/json_decimals.h"
+#include "plugin/lua/lexer.h"
+#include "plugin/view/topic_view_core.h"
+
+#include <ctype.h>
+
+struct look_path {
+    const char *owner; /* "select" */
+    struct str name;
+    struct where test; /* that a record with the field passes */
+    /* The same in Avro and Protobuf, where a mask's path has other spellings.
+     */
+    struct where binary_test;
+    bool is_unknown;  /* in the schema of the current record */
+    const char *kind; /* that the field needs for its range; NULL: any */
+};
+
+/* The masks of an item, for the schemas of its records. */
+struct look_masks {
+    struct zeros_rules rules;
+    struct masker masker;
+    struct plan_item *item;
+    struct arena *arena;
+    struct arena_cleanup cleanup;
+};
+
+static void paths_free_masks(struct arena_cleanup *cleanup)
+{
+    masker_fini(&container_of(cleanup, struct look_masks, cleanup)->masker);
+}
+
+/* conditions: stay for as long as the arena. Of several, only the last one
+ * applies to Avro and Protobuf. */
+static void paths_add_all(struct look_paths *paths, const char *owner,
+                          const struct condition *conditions, size_t count,
+                          struct arena *arena)
+{
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) = (struct look_path){
+        .owner = owner,
+        .name = conditions->field,
+        .test = where_compile(conditions, count, arena),
+        .binary_test = where_compile(&conditions[count - 1], 1, arena)};
+}
+
+static void paths_add(struct look_paths *paths, const char *owner,
+                      const struct condition *condition, struct arena *arena)
+{
+    struct condition *copy = ARENA_NEW(arena, struct condition);
+
+    *copy = *condition;
+    paths_add_all(paths, owner, copy, 1, arena);
+}
+
+/* A range of texts matches no number, and a range of numbers no text or object.
+ * A text such as "12.50" fits both texts and decimals. */
+static void paths_add_range(struct look_paths *paths,
+                            const struct condition *range, struct arena *arena)
+{
+    struct condition_value bound =
+        str_is_null(range->min.text) ? range->max : range->min;
+    bool is_text = bound.kind == JSONSCAN_TEXT;
+
+    if (range->place == CONDITION_JSON && !str_is_null(bound.text) &&
+        condition_as_number(bound).kind == bound.kind) {
+        paths_add(paths, "where",
+                  &(struct condition){
+                      .field = range->field,
+                      .place = range->place,
+                      .name = range->name,
+                      .min = {bound.kind, str_of(is_text ? "" : "-1e999")}},
+                  arena);
+        paths->items[paths->count - 1].kind = is_text ? "a text" : "a number";
+    }
+}
+
+static void paths_add_view(struct look_paths *paths,
+                           const struct topic_view *view, struct arena *arena)
+{
+    for (size_t i = 0; i < view->where.count; i++) {
+        const struct condition *at = &view->where.conditions[i];
+
+        if (at->place == CONDITION_JSON || at->place == CONDITION_HEADER) {
+            paths_add(paths, "where",
+                      &(struct condition){.field = at->field,
+                                          .place = at->place,
+                                          .name = at->name,
+                                          .must_exist = true},
+                      arena);
+            paths_add_range(paths, at, arena);
+        }
+    }
+    for (size_t i = 0; i < view->select.count; i++) {
+        struct str path = view->select.paths[i];
+
+        paths_add(paths, "select",
+                  &(struct condition){.field = path,
+                                      .place = CONDITION_JSON,
+                                      .name = path,
+                                      .must_exist = true},
+                  arena);
+    }
+}
+
+/* A masked path leads through arrays, so each of its names is looked for in the
+ * whole value. quoted: the path as JSON. */
+static void paths_add_mask(struct look_paths *paths, const char *owner,
+                           struct str quoted, struct arena *arena)
+{
+    struct condition *names =
+        arena_array(arena, WHERE_CONDITIONS_MAX, sizeof(*names));
+    struct str path = str_sub(quoted.ptr + 1, quoted.len - 2);
+    size_t count = 0;
+
+    while (!str_is_null(quoted) && count < WHERE_CONDITIONS_MAX) {
+        names[count++] =
+            (struct condition){.field = path,
+                               .place = CONDITION_VALUE,
+                               .contains = format_path_next(&quoted)};
+    }
+    paths_add_all(paths, owner, names, count, arena);
+}
+
+/* Stored records may lack a path that is masked already. */
+static void paths_add_masks(struct look_paths *paths,
+                            const struct plan_plugin *pair, struct str option,
+                            struct arena *arena)
+{
+    struct str stored =
+        pair->attached == NULL ? STR_LIT("") : pair->attached->options;
+    struct jsonscan_value value;
+    struct jsonscan scan;
+
+    if (!plan_option_find(pair->wanted->spec.options, option, &value) ||
+        value.kind != JSONSCAN_ARRAY) {
+        return;
+    }
+    scan = (struct jsonscan){.at = value.text.ptr,
+                             .end = value.text.ptr + value.text.len};
+    while (jsonscan_next(&scan, NULL, &value) &&
+           paths->count < PATH_COUNT_MAX) {
+        struct str quoted =
+            arena_printf(arena, "\"%.*s\"", STR_ARG(value.text));
+
+        if (value.kind == JSONSCAN_TEXT && !value.is_escaped &&
+            memmem(stored.ptr, stored.len, quoted.ptr, quoted.len) == NULL) {
+            paths_add_mask(paths, pair->wanted->spec.plugin.ptr, quoted, arena);
+        }
+    }
+}
+
+struct look_paths plan_paths_of(const struct plan_look *look,
+                                struct plan_item *item, struct arena *arena)
+{
+    struct look_paths paths = {.look = look,
+                               .masks = ARENA_NEW(arena, struct look_masks)};
+
+    *paths.masks =
+        (struct look_masks){.rules = plan_zeros_rules_of(item, arena),
+                            .item = item,
+                            .arena = arena,
+                            .cleanup.run = paths_free_masks};
+    arena_on_reset(arena, &paths.masks->cleanup);
+    if (item->kind == PLAN_VIEW) {
+        paths_add_view(&paths, item->view.wanted->view, arena);
+    }
+    for (int32_t i = 0; i < item->lineup->count; i++) {
+        struct traits traits = settings_traits(item->chain[i].wanted);
+
+        for (int32_t j = 0; j < traits.options_count; j++) {
+            paths_add_masks(&paths, &item->chain[i], traits.options[j], arena);
+        }
+    }
+    return paths;
+}
+
+/* A masked path is not a typo if the value's schema has it, under any name. */
+static void paths_find_in_schema(struct look_paths *paths,
+                                 const struct decoder *decoder,
+                                 struct str value)
+{
+    struct look_masks *masks = paths->masks;
+
+    for (size_t i = 0; i < masks->rules.count; i++) {
+        const struct zeros_rule *at = &masks->rules.items[i];
+        struct mask_names names =
+            masker_names(&masks->masker, decoder, value, &at->rule);
+        size_t kept = 0;
+
+        plan_zeros_tell(at, names, &masks->item->masking, masks->arena);
+        for (size_t j = 0; j < paths->count; j++) {
+            struct look_path path = paths->items[j];
+            bool is_same = str_eq(path.name, at->rule.path) &&
+                           str_eq(str_of(path.owner), at->plugin);
+
+            path.is_unknown = is_same ? names.is_unknown : path.is_unknown;
+            if (!is_same || !names.is_field) {
+                paths->items[kept++] = path;
+            }
+        }
+        paths->count = kept;
+    }
+}
+
+void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
+                     const struct batch_header *header, struct str payload)
+{
+    const struct condition_reader nobody = {0};
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, header, payload);
+    while (paths->count + paths->masks->rules.count > 0 &&
+           record_iter_next(&iter, &record)) {
+        const struct registry_schema *schema =
+            decoder_find(decoder, record.value);
+        bool is_binary = schema != NULL && schema->type != REGISTRY_JSON;
+        struct json_decimals decimals = {0};
+        struct arena arena = {0};
+        size_t kept = 0;
+        struct why why;
+
+        paths_find_in_schema(paths, decoder, record.value);
+        if (is_binary) { /* a value that does not fit keeps its bytes */
+            (void)!decoder_json_marked(schema, record.value, &arena,
+                                       &record.value, &decimals, &why);
+        }
+        for (size_t i = 0; i < paths->count; i++) {
+            const struct look_path *at = &paths->items[i];
+
+            if (at->is_unknown ||
+                !where_matches_decoded(is_binary ? &at->binary_test : &at->test,
+                                       &record, &decimals, &nobody)) {
+                paths->items[kept++] = *at;
+            }
+        }
+        paths->count = kept;
+        arena_reset(&arena);
+    }
+}
+
+static bool paths_has_word(struct str text, struct str word)
+{
+    for (size_t begin = 0, end = 0; end < text.len; end++) {
+        if (!isalnum((unsigned char)text.ptr[end]) && text.ptr[end] != '_') {
+            if (str_eq(str_sub(text.ptr + begin, end - begin), word)) {
+                return true;
+            }
+            begin = end + 1;
+        }
+    }
+    return false;
+}
+
+/* Whether a name in the path is new in a planned version of a schema. No stored
+ * record can have it yet. */
+static bool paths_is_planned(const struct plan_look *look, struct str path,
+                             struct arena *arena)
+{
+    const struct registry *registry = look->state.registry;
+    const char *names = arena_printf(arena, ".%.*s", STR_ARG(path)).ptr;
+
+    for (size_t i = 0; i < look->settings->subject_count; i++) {
+        const struct settings_subject *wanted = &look->settings->subjects[i];
+        const struct registry_version *latest =
+            subjects_latest(registry, wanted->name, false);
+        const struct registry_schema *now =
+            latest == NULL ? NULL
+                           : registry_find_schema(registry, latest->schema_id);
+
+        for (const char *at = names; now && at; at = strchr(at + 1, '.')) {
+            struct str name = str_sub(at + 1, strcspn(at + 1, "."));
+
+            if (paths_has_word(wanted->schema, name) &&
+                !paths_has_word(now->text, name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void plan_paths_warn(const struct look_paths *paths, int32_t records,
+                     struct plan_item *item, struct arena *arena)
+{
+    for (size_t i = 0; records > 0 && i < paths->count; i++) {
+        const struct look_path *at = &paths->items[i];
+        const char *plural = records == 1 ? "" : "s";
+
+        if (paths_is_planned(paths->look, at->name, arena)) {
+            continue;
+        }
+        if (at->kind == NULL) {
+            plan_warn(arena, item,
+                      arena_printf(arena,
+                                   "%s names \"%.*s\", which is in 0 of the "
+                                   "last %d record%s: check the spelling",
+                                   at->owner, STR_ARG(at->name), records,
+                                   plural));
+        } else if (i == 0 || !str_eq(at[-1].name, at->name)) {
+            plan_warn(
+                arena, item,
+                arena_printf(arena,
+                             "the range of \"%.*s\" needs %s, but the field "
+                             "has another type in the last %d record%s: "
+                             "`tidemark consume --decode` shows its form",
+                             STR_ARG(at->name), at->kind, records, plural));
+        }
+    }
+}
+
+bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text)
+{
+    const struct plugin_file *files;
+    int32_t count = plugin_program_files(plugin->program, &files);
+    struct lexer lexer;
+
+    for (int32_t i = 0; i < count; i++) {
+        lexer_init(&lexer, files[i].text);
+        for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
+            if ((lexer.kind == LEXER_NAME ||
+                 (lexer.kind == LEXER_TEXT && !lexer.escaped)) &&
+                str_eq(lexer.text, text)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether the plugin's files or options spell out the path. Any other path may
+ * be made from a record's data. Fields that options name are often optional, as
+ * in a JSON Schema. */
+static bool paths_is_written(const struct look_plugin *plugin,
+                             const struct asked_path *at, struct arena *arena)
+{
+    const char *quoted = arena_printf(arena, "\"%s\"", at->path.ptr).ptr;
+
+    return plugin->options.len > 0 && strstr(plugin->options.ptr, quoted)
+               ? !at->is_field
+               : plan_paths_is_in_source(plugin, at->path);
+}
+
+static const char *paths_find_remedy(const struct look_plugin *plugin,
+                                     struct str path)
+{
+    if (strncmp(path.ptr, "value.", strlen("value.")) == 0) {
+        return "its paths begin inside the value, so remove \"value.\"";
+    }
+    /* `join` takes one path for both sources, or one for each. */
+    return plugin_program_manifest(plugin->program)->nests_sources &&
+                   plugin->asked.count > 1
+               ? "check the spelling, and that the paths have the order of "
+                 "`from`"
+               : "check the spelling";
+}
+
+void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
+                               int32_t records, struct plan_item *item,
+                               struct arena *arena)
+{
+    if (!str_is_null(plugin->asked.warning)) {
+        plan_warn(arena, item, arena_str(arena, plugin->asked.warning));
+    }
+    for (size_t i = 0; records > 0 && i < plugin->asked.count; i++) {
+        const struct asked_path *at = &plugin->asked.items[i];
+        int32_t count = MIN(at->misses, records);
+
+        if (asked_is_found(&plugin->asked, at) || count == 0 ||
+            paths_is_planned(plugin->look, at->path, arena) ||
+            !paths_is_written(plugin, at, arena)) {
+            continue;
+        }
+        plan_warn(
+            arena, item,
+            arena_printf(
+                arena,
+                "%.*s reads \"%s\", which is in 0 of the %s%d record%s%s: %s",
+                STR_ARG(plugin_program_manifest(plugin->program)->name),
+                at->path.ptr, count == records ? "last " : "", count,
+                count == 1 ? "" : "s",
+                count == records ? "" : " that it searched",
+                paths_find_remedy(plugin, at->path)));
+    }
+}
