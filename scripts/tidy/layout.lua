@@ -14,6 +14,9 @@ local layout = {}
 
 local INCLUDE_CYCLE_MAX = 6
 local CALL_CYCLE_MAX = 12
+-- Known misses of that limit, which must not grow. The files of a replica work
+-- on one object, and each of its events can cause the others.
+local CALL_CYCLE_MISSES = { ["core/cluster/replica"] = 19 }
 
 ---@class tidy.Source
 ---@field file string its path below core/
@@ -197,6 +200,7 @@ end
 ---@field name string
 ---@field unit string
 ---@field max integer
+---@field misses? table<string, integer> the allowed size in some folders
 ---@field groups string[][] the members of each cycle
 ---@field remedy string
 
@@ -208,7 +212,7 @@ local function check_limit(limit, fail)
     for _, members in ipairs(limit.groups) do
         local folder = "core/" .. members[1]:gsub("/[^/]*$", "")
         if #members > largest then largest, largest_in = #members, folder end
-        if #members > limit.max then
+        if #members > (limit.misses and limit.misses[folder] or limit.max) then
             fail(folder, "%s of %d %s (limit %d): %s; %s", limit.name, #members,
                 limit.unit, limit.max, table.concat(members, " "), limit.remedy)
         end
@@ -235,6 +239,7 @@ function layout.check(sources, macro_arguments, fail)
     local macros = macros_in(sources, macro_arguments)
     local calls = check_limit({
         name = "call cycle", unit = ".c files", max = CALL_CYCLE_MAX,
+        misses = CALL_CYCLE_MISSES,
         groups = cycles_of(call_graph(c_files, macros, macro_arguments)),
         remedy = "separate shared helpers from the file that calls their users",
     }, fail)

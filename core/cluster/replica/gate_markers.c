@@ -32,7 +32,7 @@ static void gate_markers_finish(struct gate_markers_job *job)
     replica->gates->lacks_room = job->err == ERR_FULL;
     gates_marked(&replica->gates->core, job->client_id, job->ticket,
                  job->err == ERR_NONE ? job->end_offset : -1);
-    replica->markers_written(replica, job->err);
+    replica_markers_written(replica, job->err);
     gate_run(replica);
     mem_free(job);
 }

@@ -31,9 +31,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->replication = options->replication;
     replica->joiner = options->joiner;
     replica->checker = options->checker;
-    replica->advance = replica_advance;
     replica->gates_epoch = -1;
-    replica->markers_written = replica_markers_written;
     replica->topic_name = str_dup(options->topic);
     replica->topic_id = options->topic_id;
     replica->partition = options->partition;

@@ -58,7 +58,7 @@ static void replica_losses_checked(struct loss_check *check)
     mem_free(check);
     replica->check_at_ms = env_now_ms(replica->env) + pause_ms;
     if (pause_ms == 0 && replica->core.start.is_shared) {
-        replica->advance(replica); /* proposes the start */
+        replica_advance(replica); /* proposes the start */
     } else if (atomic_load(&replica->open)) {
         replica_continue_retention(replica, pause_ms);
     }

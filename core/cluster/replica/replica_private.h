@@ -98,10 +98,8 @@ struct replica {
     struct env_timer shed; /* see producer_state_shed() */
     bool is_shed_set;
     struct loss_checker *checker;
-    int64_t checked_end; /* this leader may delete the records below it */
-    int64_t check_at_ms; /* no check begins earlier; INT64_MAX: one runs */
-    /* replica_advance(), which itself calls retention. */
-    void (*advance)(struct replica *replica);
+    int64_t checked_end;  /* this leader may delete the records below it */
+    int64_t check_at_ms;  /* no check begins earlier; INT64_MAX: one runs */
     _Atomic bool read;    /* somebody asked for the log: was_read was sent */
     struct mail was_read; /* sent again only after read_is_known was cleared */
     bool read_is_known;   /* was_read has arrived; the owner loop's */
@@ -113,8 +111,6 @@ struct replica {
     struct gate_joiner *joiner;
     struct replica_gates *gates; /* NULL: it has led no transaction yet */
     int32_t gates_epoch; /* the leader epoch of the gates; -1: not loaded */
-    /* replica_markers_written(): the gates call nothing that calls them. */
-    void (*markers_written)(struct replica *replica, enum err err);
     struct replica_guest *guest;
     /* Its topic has serializers. A batch that was checked just before they were
      * attached must not be stored unencoded under a codec's leader epoch. */
