@@ -338,7 +338,7 @@ local function take_topics(sources, targets)
 end
 
 ---@type tidemark.Processor
-return {
+local plugin = {
   api = 2,
   kind = "processor",
   name = "join",
@@ -402,3 +402,8 @@ return {
     end
   end,
 }
+
+-- These keys are inherited, because older brokers refuse them in the table itself.
+return setmetatable(plugin, { __index = {
+  path_options = { "by" }, key_options = { "by" }, state_options = { "by" },
+} })

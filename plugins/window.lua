@@ -66,7 +66,7 @@ local function sum_text(whole, total, lost)
 end
 
 ---@type tidemark.Processor
-return {
+local plugin = {
   api = 2,
   kind = "processor",
   name = "window",
@@ -114,3 +114,9 @@ return {
     }
   end,
 }
+
+-- These keys are inherited, because older brokers refuse them in the table itself.
+return setmetatable(plugin, { __index = {
+  path_options = { "by", "sum" }, key_options = { "by" },
+  state_options = { "size", "by", "sum" },
+} })
