@@ -40,6 +40,9 @@ update topics set partitions = ? where name = ?;
 -- TOPIC_VIEW: topics view
 update topics set view_of = ?, view_definition = ? where name = ?;
 
+-- TOPIC_NEW_FIELDS: topics new_fields
+update topics set legacy_fields = 0 where name = ?;
+
 -- CONFIG_PUT: topic_configs put
 insert or replace into topic_configs values (?, ?, ?);
 
@@ -229,6 +232,10 @@ values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
 update plugin_attachments set narrow = ?, keep_order = ? is not null,
     active_partitions = ?
 where topic = ? and stage = 'partitioner';
+
+-- ATTACHMENT_LEGACY_FIELDS: plugin_attachments legacy_fields
+update plugin_attachments set legacy_fields = 1
+where topic = ? and stage = ? and place = ?;
 
 -- ATTACHMENTS_DELETE: plugin_attachments delete
 delete from plugin_attachments where topic = ? and stage = 'partitioner';

@@ -9,6 +9,13 @@ alter table plugin_history add column old_narrow text;
 alter table plugin_attachments add column keep_order integer not null default 0;
 alter table plugin_attachments add column active_partitions integer;
 
+-- The plugins and views that read fields as they did below this level.
+alter table plugin_attachments add column legacy_fields integer not null
+    default 0;
+update plugin_attachments set legacy_fields = 1 where plugin is not null;
+alter table topics add column legacy_fields integer not null default 0;
+update topics set legacy_fields = 1 where view_of is not null;
+
 -- The fault of its disk for which a broker has stepped back.
 alter table brokers add column stepped_back text;
 

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     must(traits.options_count <= TRAITS_OPTIONS_MAX);
     must(traits.hides || traits.options_count == 0);
     (void)traits_find_new_key(file.text);
-    (void)traits_find_new_api(&file, 1);
+    (void)traits_find_new_function(&file, 1);
     sites_add(&sites, file.name, file.text, &arena);
     for (size_t i = 0; i < sites.count; i++) {
         (void)sites_find_emit(&sites, file.name, sites.items[i].line,

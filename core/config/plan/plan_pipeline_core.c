@@ -136,12 +136,18 @@ plan_check_forward_level(const struct state *state,
     const struct attachment_spec *spec;
     const char *reason;
 
-    if (processor == NULL || processor->count == 0 ||
-        state->schema_version >= STATE_SCHEMA_OF_MANIFESTS) {
+    if (processor == NULL || processor->count == 0) {
         return ERR_NONE;
     }
     spec = &processor->items[0].spec;
-    reason = traits_find_new_api(spec->files, spec->files_count);
+    if (spec->level > state->schema_version) {
+        return feature_require(state->schema_version, spec->level, why,
+                               "for %s, %.*s needs", spec->level_reason,
+                               STR_ARG(spec->plugin));
+    }
+    reason = state->schema_version < STATE_SCHEMA_OF_MANIFESTS
+                 ? traits_find_new_function(spec->files, spec->files_count)
+                 : NULL;
     return reason == NULL ? ERR_NONE
                           : feature_require(state->schema_version,
                                             STATE_SCHEMA_OF_MANIFESTS, why,

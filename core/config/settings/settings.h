@@ -8,6 +8,7 @@
 #ifndef SETTINGS_SETTINGS_H
 #define SETTINGS_SETTINGS_H
 
+#include "base/jsonscan.h"
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/mechanism.h"
@@ -96,7 +97,24 @@ struct settings_plugin {
     int32_t secrets_count;
     const struct str *tables; /* names of options that decode a JSON text */
     int32_t tables_count;
+    /* The options that have a role; only name, initial and roles are set. */
+    const struct plugin_option *with_roles;
+    int32_t with_roles_count;
 };
+
+/* An option's value in the JSON object, or else its default. The text is null
+ * if it has neither. */
+static inline struct jsonscan_value
+settings_option_value(const struct plugin_option *option, struct str options)
+{
+    struct jsonscan_value value = jsonscan_get(options, option->name);
+    bool failed;
+
+    if (str_is_null(value.text) && option->initial.len > 0) {
+        (void)jsonscan_find(option->initial, STR_LIT(""), &value, &failed);
+    }
+    return value;
+}
 
 static inline bool
 settings_option_is_secret(const struct settings_plugin *plugin, struct str name)

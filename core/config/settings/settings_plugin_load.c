@@ -176,15 +176,16 @@ struct plugin_spec settings_plugin_spec(const struct settings *settings,
                                         const struct settings_plugin *plugin,
                                         int32_t partitions)
 {
-    struct plugin_spec spec = {.files = plugin->files,
-                               .files_count = plugin->spec.files_count,
-                               .options = plugin->spec.options,
-                               .topic = topic,
-                               .partitions = partitions,
-                               .node_id = settings->node.id,
-                               .generation = 1,
-                               .time_factor =
-                                   settings->limits.plugin_time_factor};
+    struct plugin_spec spec = {
+        .files = plugin->files,
+        .files_count = plugin->spec.files_count,
+        .options = plugin->spec.options,
+        .topic = topic,
+        .partitions = partitions,
+        .node_id = settings->node.id,
+        .generation = 1,
+        .has_legacy_fields = plugin->spec.has_legacy_fields,
+        .time_factor = settings->limits.plugin_time_factor};
 
     runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
                    &spec);
@@ -332,6 +333,25 @@ static void load_keep_tables(struct settings_plugin *plugin,
     plugin->tables = tables;
 }
 
+static void load_keep_roles(struct settings_plugin *plugin, struct arena *arena,
+                            const struct plugin_manifest *manifest)
+{
+    struct plugin_option *kept =
+        arena_array(arena, manifest->options_count, sizeof(*kept));
+
+    for (size_t i = 0; i < manifest->options_count; i++) {
+        const struct plugin_option *option = &manifest->options[i];
+
+        if (option->roles != 0) {
+            kept[plugin->with_roles_count++] = (struct plugin_option){
+                .name = arena_str(arena, option->name),
+                .initial = arena_str(arena, option->initial),
+                .roles = option->roles};
+        }
+    }
+    plugin->with_roles = kept;
+}
+
 static int32_t load_flags(const struct plugin_manifest *manifest)
 {
     static const int32_t of_hook[PLUGIN_HOOKS] = {
@@ -353,6 +373,8 @@ void settings_describe_plugin(struct settings_plugin *plugin,
 {
     plugin->spec.version = arena_str(arena, manifest->version);
     plugin->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
+    plugin->spec.level = manifest->level;
+    plugin->spec.level_reason = manifest->level_reason;
     plugin->spec.flags |= load_flags(manifest);
     if (manifest->needs_state &&
         traits_asks_late(plugin->spec.files, plugin->spec.files_count)) {
@@ -360,6 +382,7 @@ void settings_describe_plugin(struct settings_plugin *plugin,
     }
     load_keep_secrets(plugin, arena, manifest);
     load_keep_tables(plugin, arena, manifest);
+    load_keep_roles(plugin, arena, manifest);
 }
 
 /* On a topic, each tm.drop() would be a failure, and cost readers the value. */
@@ -445,8 +468,10 @@ static void load_try(struct plugin_taken *p, bool is_new)
         load_check_durations(p, plugin_program_manifest(program));
         load_check_secrets(p);
         load_check_without_topics(p, spec);
-        /* Only the broker can load a plugin with its real secrets. */
+        /* Only the broker can load a plugin with its real secrets. It also
+         * loads those whose roles or level a description cannot tell. */
         if (!p->is_wrong && p->work->input->sender != NULL &&
+            p->out->with_roles_count == 0 && p->out->spec.level == 0 &&
             settings_allow_secrets(NULL, p->out->spec.options, NULL) ==
                 ERR_NONE) {
             settings_send_description(p->work->input->sender, p->given->path,

@@ -423,6 +423,8 @@ static enum err db_load_view(struct db_loader *loader, sqlite3_stmt *row)
                                 .source = db_text(row, 3),
                                 .view_of = db_text(row, 4),
                                 .view_definition = db_text(row, 5),
+                                .has_legacy_fields =
+                                    sqlite3_column_int(row, 6) != 0,
                                 .defaults = &topics->defaults};
 
     if (!uuid_parse(db_text(row, 1), &parts.id) ||
@@ -730,9 +732,12 @@ static const struct db_table db_tables[] = {
      .more_children = "select name, value from topic_configs where topic = ?",
      .each = db_load_topic},
 
-    /* the views among the topics */
+    /* the views among the topics; below level 11, the inner query finds
+     * the outer legacy_fields */
     {.read = "select name, topic_id, created_at, source, view_of, "
-             "view_definition from topics where view_of is not null",
+             "view_definition, (select legacy_fields from topics where name = "
+             "t.name) from topics t, (select 1 as legacy_fields) "
+             "where view_of is not null",
      .each = db_load_view,
      .since = STATE_SCHEMA_OF_FEATURES},
 

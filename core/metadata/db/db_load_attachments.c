@@ -24,6 +24,7 @@ enum {
     COLUMN_NARROW,
     COLUMN_KEEP_ORDER,
     COLUMN_ACTIVE_PARTITIONS,
+    COLUMN_LEGACY_FIELDS,
 };
 
 /* The texts are borrowed from the row. False: it is damaged. */
@@ -62,6 +63,8 @@ static bool db_read_attachment(const struct db_loader *loader,
     if (str_is_null(out->plugin)) {
         return out->stage != ATTACHMENT_SERIALIZER;
     }
+    out->has_legacy_fields = loader->state->schema_version < FIELDS_LEVEL ||
+                             sqlite3_column_int(row, COLUMN_LEGACY_FIELDS) != 0;
     return plugin_sources_find(loader->state->plugins, out->plugin,
                                out->generation) != NULL &&
            attachment_read_words(&words, out, NULL) == ERR_NONE;

@@ -149,6 +149,16 @@ bool attachment_stage_find(struct str name, enum attachment_stage *out)
     return false;
 }
 
+bool attachment_keeps_legacy_fields(const struct attachment *next,
+                                    const struct attachment *before,
+                                    bool is_by_person)
+{
+    return before != NULL && before->has_legacy_fields &&
+           str_eq(next->plugin, before->plugin) &&
+           str_eq(next->options, before->options) &&
+           (next->generation == before->generation || !is_by_person);
+}
+
 bool attachment_is_same(const struct attachment *a, const struct attachment *b)
 {
     return a->stage == b->stage && str_eq(a->pattern, b->pattern) &&
@@ -243,6 +253,9 @@ uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a)
     if (!str_is_null(a->keep_order) || !str_is_null(a->active_partitions)) {
         fingerprint_text(&h, a->keep_order);
         fingerprint_text(&h, a->active_partitions);
+    }
+    if (!str_is_null(a->plugin) && !a->has_legacy_fields) {
+        fingerprint_int(&h, FIELDS_LEVEL);
     }
     fingerprint_int(&h, a->attached_at_ms);
     fingerprint_int(&h, (int64_t)a->index);

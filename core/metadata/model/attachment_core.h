@@ -68,6 +68,12 @@ enum attachment_flag {
     ATTACHMENT_ASKS_LATE = 128,    /* its source has tm.state.is_late */
 };
 
+/* From this feature level on, paths find names with dots, and headers name
+ * schemas. A plugin or view from before it has "legacy fields": it finds
+ * neither until somebody changes it, so an upgrade moves no key and widens no
+ * view. */
+enum { FIELDS_LEVEL = 11 };
+
 struct attachment {
     enum attachment_stage stage;
     struct str pattern; /* assignors and routers: "billing*"; else null */
@@ -79,9 +85,10 @@ struct attachment {
     enum attachment_on_error on_fetch_error; /* serializers: NULL, MARK, PASS */
     enum attachment_apply_to apply_to;
     int32_t flags;
-    struct str options; /* a JSON object */
-    struct str keep;    /* partitioners: a JSON object; null otherwise */
-    struct str narrow;  /* partitioners: see narrow_core.h; null: not set */
+    bool has_legacy_fields; /* the state decides it; see FIELDS_LEVEL */
+    struct str options;     /* a JSON object */
+    struct str keep;        /* partitioners: a JSON object; null otherwise */
+    struct str narrow;      /* partitioners: see narrow_core.h; null: not set */
     /* Of a live partitioner; null: not set. topic_core.h reads them. */
     struct str keep_order;        /* "true" */
     struct str active_partitions; /* a decimal number */
@@ -113,7 +120,14 @@ const char *attachment_kind_name(enum attachment_stage stage);
 MUST_USE bool attachment_stage_find(struct str name,
                                     enum attachment_stage *out);
 
-/* Whether they differ in nothing but index and attached_at_ms. */
+/* Whether `next` gets the legacy fields of the attachment that it replaces. New
+ * code keeps them only if no person has applied it, and so nobody has seen a
+ * plan: a start replaces the shipped plugins. before: may be NULL. */
+bool attachment_keeps_legacy_fields(const struct attachment *next,
+                                    const struct attachment *before,
+                                    bool is_by_person);
+/* Whether they differ only in what the state sets: index, attached_at_ms and
+ * has_legacy_fields. */
 bool attachment_is_same(const struct attachment *a, const struct attachment *b);
 /* A copy whose texts lie in the arena, each followed by a NUL. */
 struct attachment attachment_copy(const struct attachment *from,

@@ -50,18 +50,19 @@ void attachment_spec_set(struct attachment_spec *spec,
 
 struct attachment_spec attachment_spec_of(const struct attachment *attachment)
 {
-    return (struct attachment_spec){.stage = attachment->stage,
-                                    .pattern = attachment->pattern,
-                                    .queue = attachment->queue,
-                                    .plugin = attachment->plugin,
-                                    .options = attachment->options,
-                                    .words = attachment_words_of(attachment),
-                                    .keep = attachment->keep,
-                                    .narrow = attachment->narrow,
-                                    .keep_order = attachment->keep_order,
-                                    .active_partitions =
-                                        attachment->active_partitions,
-                                    .flags = attachment->flags};
+    return (struct attachment_spec){
+        .stage = attachment->stage,
+        .pattern = attachment->pattern,
+        .queue = attachment->queue,
+        .plugin = attachment->plugin,
+        .options = attachment->options,
+        .words = attachment_words_of(attachment),
+        .keep = attachment->keep,
+        .narrow = attachment->narrow,
+        .keep_order = attachment->keep_order,
+        .active_partitions = attachment->active_partitions,
+        .flags = attachment->flags,
+        .has_legacy_fields = attachment->has_legacy_fields};
 }
 
 struct attachment_spec

@@ -26,7 +26,11 @@ struct attachment_spec {
     struct str narrow; /* these three: as in struct attachment */
     struct str keep_order;
     struct str active_partitions;
-    int32_t flags; /* enum attachment_flag */
+    int32_t flags;          /* enum attachment_flag */
+    bool has_legacy_fields; /* only of a stored attachment */
+    /* As in struct plugin_manifest; 0 where the plugin was not loaded. */
+    int32_t level;
+    const char *level_reason;
     struct author by;
 };
 

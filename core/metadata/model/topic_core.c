@@ -161,6 +161,7 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->source = topic_keep_text(&room, parts->source);
     topic->view_of = topic_keep_text(&room, parts->view_of);
     topic->view_definition = topic_keep_text(&room, parts->view_definition);
+    topic->has_legacy_fields = parts->has_legacy_fields;
     atomic_init(&topic->parsed, NULL);
     topic->partitions = room.partitions;
     topic->writable_count = 0;
@@ -225,6 +226,7 @@ struct topic_parts topic_parts_of(const struct topic *topic,
                                 .defaults = defaults,
                                 .view_of = topic->view_of,
                                 .view_definition = topic->view_definition,
+                                .has_legacy_fields = topic->has_legacy_fields,
                                 .replication_factor =
                                     topic->replication_factor};
 }
@@ -380,6 +382,9 @@ uint64_t topic_fingerprint(const struct topic *topic)
     if (topic_is_view(topic)) {
         fingerprint_text(&h, topic->view_of);
         fingerprint_text(&h, topic->view_definition);
+    }
+    if (topic_is_view(topic) && !topic->has_legacy_fields) {
+        fingerprint_int(&h, FIELDS_LEVEL);
     }
     if (topic->barrier != NULL) {
         fingerprint_int(&h, (int64_t)barrier_fingerprint(topic->barrier));

@@ -149,6 +149,7 @@ struct topic {
     /* Only a view has these; null otherwise. Both texts end in a NUL. */
     struct str view_of;         /* the name of the topic that it reads */
     struct str view_definition; /* in the form of view/view_write.h */
+    bool has_legacy_fields;     /* of a view's definition; see FIELDS_LEVEL */
     struct topic_parsed *_Atomic parsed; /* set once; freed with the topic */
 };
 
@@ -241,6 +242,7 @@ struct topic_parts {
     int16_t replication_factor;
     struct str view_of; /* null: it is not a view */
     struct str view_definition;
+    bool has_legacy_fields;
 };
 
 /* Gives a reference. An override that this version does not know, or whose

@@ -7,11 +7,13 @@
 #include "metadata/state/state_checkpoints_core.h"
 
 /* codec: NULL for an item. */
-static void state_place_row(struct rows *rows, struct str topic, int32_t place,
-                            const struct attachment *a,
+static void state_place_row(struct state_step *step, struct str topic,
+                            int32_t place, const struct attachment *a,
                             const struct lineup_codec *codec,
                             const struct author *by)
 {
+    struct rows *rows = step->rows;
+
     rows_add(rows, ROW_PLACE_PUT);
     state_attachment_cells(topic, a, by, rows);
     rows_i64(rows, place);
@@ -28,6 +30,7 @@ static void state_place_row(struct rows *rows, struct str topic, int32_t place,
         rows_text(rows, a->queue);
         rows_i64(rows, place);
     }
+    state_note_legacy_fields(step, topic, place, a);
 }
 
 void state_delete_places(struct rows *rows, struct str topic,
@@ -68,6 +71,7 @@ static enum err state_read_item(struct state_step *step,
     out->generation = in->generation;
     out->options = in->options;
     out->flags = in->flags;
+    out->has_legacy_fields = step->state->schema_version < FIELDS_LEVEL;
     err = state_check_source(step, out);
     return err != ERR_NONE
                ? err
@@ -105,6 +109,8 @@ static enum err state_read_items(struct state_step *step,
             if (attachment_is_same(&items[i], &before->items[j])) {
                 items[i] = before->items[j];
             }
+            items[i].has_legacy_fields |= attachment_keeps_legacy_fields(
+                &items[i], &before->items[j], !str_is_null(c->by.principal));
         }
     }
     return codecs <= 1 ? ERR_NONE
@@ -126,6 +132,7 @@ static struct attachment state_codec_of(const struct lineup *lineup)
             codec.options = item->options;
             codec.on_error = ATTACHMENT_MARK;
             codec.flags = ATTACHMENT_HAS_CODEC;
+            codec.has_legacy_fields = item->has_legacy_fields;
         }
     }
     return codec;
@@ -177,7 +184,7 @@ static void state_add_codec(struct state_step *step, const struct topic *topic,
     }
     if (place > 0 || !str_is_null(last->attachment.plugin)) {
         next->codecs_count++;
-        state_place_row(step->rows, next->topic, place, &last->attachment, last,
+        state_place_row(step, next->topic, place, &last->attachment, last,
                         &(struct author){0});
     }
 }
@@ -228,7 +235,7 @@ static void state_item_rows(struct state_step *step, const struct lineup *next,
         state_delete_places(rows, c->topic, ATTACHMENT_ROUTER);
     }
     for (int32_t i = 0; i < next->count; i++) {
-        state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
+        state_place_row(step, c->topic, i, &next->items[i], NULL, &by);
     }
     state_keep_lineup_changes(step, next, c->at_ms, &by);
 }

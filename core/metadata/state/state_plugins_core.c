@@ -214,6 +214,7 @@ static enum err state_read_attachment(struct state_step *step,
     out->generation = c->generation;
     out->options = c->options;
     out->keep = c->keep;
+    out->has_legacy_fields = step->state->schema_version < FIELDS_LEVEL;
     if (out->stage == ATTACHMENT_PARTITIONER &&
         step->state->schema_version >= STATE_SCHEMA_OF_NARROW) {
         out->narrow = c->narrow.len > 0 ? c->narrow : STR_NULL;
@@ -224,6 +225,17 @@ static enum err state_read_attachment(struct state_step *step,
     return attachment_read_words(&words, out, why);
 }
 
+void state_note_legacy_fields(struct state_step *step, struct str topic,
+                              int32_t place, const struct attachment *a)
+{
+    if (a->has_legacy_fields && step->state->schema_version >= FIELDS_LEVEL) {
+        rows_add(step->rows, ROW_ATTACHMENT_LEGACY_FIELDS);
+        rows_text(step->rows, topic);
+        rows_text(step->rows, str_of(attachment_stage_name(a->stage)));
+        rows_i64(step->rows, place);
+    }
+}
+
 /* As topics_attach(), with the rows. */
 static struct topic *state_store_partitioner(struct state_step *step,
                                              const struct topic *topic,
@@ -231,13 +243,17 @@ static struct topic *state_store_partitioner(struct state_step *step,
                                              const struct author *by,
                                              struct topic **after)
 {
-    struct topic *old =
-        topics_attach(&step->state->topics, topic, attachment, after);
     const struct attachment *before =
-        topic_partitioner_at(old, attachment->stage);
+        topic_partitioner_at(topic, attachment->stage);
+    struct topic *old;
 
+    attachment->has_legacy_fields |= attachment_keeps_legacy_fields(
+        attachment, before, !str_is_null(by->principal));
+    old = topics_attach(&step->state->topics, topic, attachment, after);
+    before = topic_partitioner_at(old, attachment->stage);
     rows_add(step->rows, ROW_ATTACHMENT_PUT);
     state_attachment_cells(old->name, attachment, by, step->rows);
+    state_note_legacy_fields(step, old->name, 0, attachment);
     if (attachment->narrow.len + attachment->keep_order.len +
             attachment->active_partitions.len >
         0) {

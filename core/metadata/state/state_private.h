@@ -254,6 +254,9 @@ enum err state_check_source(struct state_step *step,
 /* Adds the cells that an attachment has in every schema to the current row. */
 void state_attachment_cells(struct str topic, const struct attachment *a,
                             const struct author *by, struct rows *rows);
+/* Completes the row of an attachment that was just written. */
+void state_note_legacy_fields(struct state_step *step, struct str topic,
+                              int32_t place, const struct attachment *a);
 
 /* state_views_core.c */
 enum err state_set_view(struct state_step *step,

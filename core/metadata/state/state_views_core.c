@@ -38,7 +38,8 @@ static struct topic *views_create(struct state_step *step,
         .serializers = topics_find_lineup(topics, c->name),
         .defaults = &topics->defaults,
         .view_of = c->from,
-        .view_definition = c->definition});
+        .view_definition = c->definition,
+        .has_legacy_fields = step->state->schema_version < FIELDS_LEVEL});
     struct author by;
 
     AUTHOR_COPY(&by, &c->by);
@@ -58,6 +59,13 @@ static struct topic *views_redefine(struct state_step *step,
         topic_parts_of(step->result->topic_after, &topics->defaults);
     struct topic *after;
 
+    if (parts.has_legacy_fields &&
+        step->state->schema_version >= FIELDS_LEVEL &&
+        !str_eq(parts.view_definition, c->definition)) {
+        parts.has_legacy_fields = false;
+        rows_add(step->rows, ROW_TOPIC_NEW_FIELDS);
+        rows_text(step->rows, c->name);
+    }
     parts.view_definition = c->definition;
     after = topic_new(&parts);
     topic_unref(topics_replace(topics, after));

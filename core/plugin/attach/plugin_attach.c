@@ -46,9 +46,15 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
 {
     const char *reason =
         state->schema_version < STATE_SCHEMA_OF_MANIFESTS
-            ? traits_find_new_api(spec->files, spec->files_count)
+            ? traits_find_new_function(spec->files, spec->files_count)
             : NULL;
 
+    if (spec->level > state->schema_version) {
+        (void)feature_require(state->schema_version, spec->level, why,
+                              "for %s, %.*s needs", spec->level_reason,
+                              STR_ARG(spec->plugin));
+        return ERR_INVALID_CONFIG;
+    }
     if (reason != NULL) {
         (void)feature_require(state->schema_version, STATE_SCHEMA_OF_MANIFESTS,
                               why, "for %s, %.*s needs", reason,

@@ -1,6 +1,8 @@
 /* plugin_preflight.c - see plugin_preflight.h. */
 #include "plugin/attach/plugin_preflight.h"
 
+#include "metadata/model/feature_core.h"
+
 static void preflight_load(struct work *work)
 {
     struct plugin_preflight *preflight =
@@ -18,6 +20,17 @@ static void preflight_load(struct work *work)
     spec.time_factor = preflight->time_factor;
     preflight->err = runner_load_program(wanted->files, wanted->files_count,
                                          spec, &program, &preflight->why);
+    if (preflight->err == ERR_NONE) {
+        const struct plugin_manifest *manifest =
+            plugin_program_manifest(program);
+
+        preflight->err =
+            manifest->level <= preflight->level
+                ? ERR_NONE
+                : feature_require(preflight->level, manifest->level,
+                                  &preflight->why, "for %s, %s needs",
+                                  manifest->level_reason, manifest->name.ptr);
+    }
     plugin_program_unref(program);
     /* The command line has loaded it with the limit of its own file. */
     if (preflight->err == ERR_TOO_LARGE) {
@@ -45,6 +58,7 @@ void plugin_preflight_start(struct plugin_preflight *preflight,
         plugin_manager_options(manager);
 
     preflight->node_id = controller_node_id(options->controller);
+    preflight->level = controller_state(options->controller)->schema_version;
     preflight->memory_bytes = options->memory_bytes;
     preflight->time_factor = options->time_factor;
     preflight->work = (struct work){.run = preflight_load,

@@ -14,12 +14,13 @@ struct plugin_preflight {
     struct str topic;            /* empty: the plugin is an assignor */
     int32_t partitions;          /* of the topic */
     void (*done)(struct plugin_preflight *preflight); /* later */
-    /* Out: as of plugin_program_new(). */
+    /* Out: as of plugin_program_new() and feature_require(). */
     enum err err;
     struct why why;
 
     struct work work; /* private from here on */
     int32_t node_id;
+    int32_t level; /* the cluster's feature level */
     size_t memory_bytes;
     int32_t time_factor;
 };

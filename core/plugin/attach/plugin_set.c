@@ -144,6 +144,7 @@ plugin_set_load_program(const struct plugin_set_load *load,
         .node_id = load->node_id,
         .generation = a->generation,
         .time_factor = load->time_factor,
+        .has_legacy_fields = a->has_legacy_fields,
         .before = before == NULL ? NULL : runner_program(before)};
 
     if (load->topic != NULL && attachment_is_partitioner(a->stage)) {

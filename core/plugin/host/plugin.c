@@ -69,6 +69,7 @@ static enum err plugin_open_with(struct plugin_program *program,
     plugin->close_ref = plugin->all_ref = LUA_NOREF;
     plugin->host.shared = program->shared;
     plugin->host.logs_all = program->spec.logs_all;
+    plugin->host.has_legacy_fields = program->spec.has_legacy_fields;
     load->host = &plugin->host;
     err = vm_open(&plugin->vm, limits->memory_bytes, limits->load_ms, why);
     plugin->vm.host = &plugin->host;

@@ -57,6 +57,7 @@ struct plugin_spec {
     bool splits_lists;
     /* Only plugin_program_new() shows the log lines of loading. */
     bool logs_load_once;
+    bool has_legacy_fields; /* as in struct attachment */
     /* tm.log has no limit of lines a second. */
     bool logs_all;
     /* Out: all that is wrong, where one thing at a time is not enough; with a
@@ -73,6 +74,13 @@ enum plugin_steadiness {
     PLUGIN_BY_KEY,    /* so do records of equal keys */
 };
 
+/* What the manifest says about an option, in the lists of the same names. */
+enum plugin_option_role {
+    PLUGIN_OPTION_PATH = 1,  /* it has paths of fields that the plugin reads */
+    PLUGIN_OPTION_KEY = 2,   /* these fields become the keys of its output */
+    PLUGIN_OPTION_STATE = 4, /* its state is useless with another value */
+};
+
 /* An option that the plugin accepts. */
 struct plugin_option {
     struct str name;
@@ -81,13 +89,17 @@ struct plugin_option {
     struct str
         initial; /* what it is when nobody sets it, as JSON; null: none */
     bool is_required;
-    int line; /* of the plugin's file; 0: unknown */
+    int line;       /* of the plugin's file; 0: unknown */
+    unsigned roles; /* of enum plugin_option_role */
 };
 
 /* What a plugin says about itself. */
 struct plugin_manifest {
     int api;
-    struct str kind; /* "partitioner" */
+    /* Brokers below this feature level refuse it, for this reason; 0: none. */
+    int32_t level;
+    const char *level_reason; /* static */
+    struct str kind;          /* "partitioner" */
     enum plugin_kind kind_id;
     unsigned hooks; /* PLUGIN_BIT() of each hook that it has after init() */
     bool takes_null_values;
@@ -100,7 +112,7 @@ struct plugin_manifest {
     struct str doc;
     enum plugin_steadiness steadiness;
     struct str needs; /* "time, kv" */
-    const struct plugin_option *options;
+    struct plugin_option *options;
     size_t options_count;
 };
 

@@ -545,7 +545,6 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     table = lua_gettop(lua);
     plugin_manifest_read(lua, &options, &load->manifest, &load->needs);
     load_stop(lua, load);
-    plugin_manifest_check_api(lua, &options, spec, &load->manifest);
     plugin_manifest_check_hides(lua, &options, spec, &load->manifest);
     load_stop(lua, load);
     load_check_kind(lua, load);

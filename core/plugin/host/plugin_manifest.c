@@ -32,6 +32,13 @@ const struct manifest_key manifest_keys[] = {
      PLUGIN_ANY_KIND},
     {"options", "table", "table<string, tidemark.Option>?",
      "What users may set.", PLUGIN_ANY_KIND},
+    {"path_options", NULL, "string[]?",
+     "The options that have paths of fields which it reads.", PLUGIN_ANY_KIND},
+    {"key_options", NULL, "string[]?",
+     "The options with paths of fields that become keys of its output.",
+     PLUGIN_ANY_KIND},
+    {"state_options", NULL, "string[]?",
+     "The options whose change makes its state useless.", PLUGIN_PROCESSOR},
     {"init", "function", "fun(options: table, env: tidemark.Env)?",
      "Called once in each thread, before any record.", PLUGIN_ANY_KIND},
     {"close", "function", "fun()?",
@@ -79,7 +86,10 @@ const struct manifest_key manifest_keys[] = {
     {NULL, NULL, NULL, NULL, PLUGIN_ANY_KIND},
 };
 
-enum { MANIFEST_NAME_BYTES_MAX = 100 };
+enum {
+    MANIFEST_NAME_BYTES_MAX = 100,
+    MANIFEST_LEVEL_OF_API_2 = 10,
+};
 
 struct manifest {
     lua_State *lua;
@@ -106,6 +116,15 @@ static void manifest_expect(struct manifest *m, const char *key,
                           .ptr);
 }
 
+static void manifest_need_level(struct manifest *m, int32_t level,
+                                const char *reason)
+{
+    if (level > m->out->level) {
+        m->out->level = level;
+        m->out->level_reason = reason;
+    }
+}
+
 /* --- the rules of single keys; the value is at the top --- */
 
 static void manifest_api(struct manifest *m)
@@ -118,6 +137,9 @@ static void manifest_api(struct manifest *m)
         return;
     }
     m->out->api = (int)api;
+    if (api == 2) {
+        manifest_need_level(m, MANIFEST_LEVEL_OF_API_2, "api = 2");
+    }
 }
 
 static void manifest_kind(struct manifest *m)
@@ -297,6 +319,13 @@ static void manifest_nests_sources(struct manifest *m)
     m->out->nests_sources = lua_toboolean(m->lua, -1);
 }
 
+/* manifest_read_roles() reads these lists, also if they are inherited. */
+static void manifest_own_roles(struct manifest *m)
+{
+    manifest_need_level(m, FIELDS_LEVEL,
+                        "path_options, key_options or state_options");
+}
+
 static const struct {
     const char *key;
     void (*read)(struct manifest *m);
@@ -312,6 +341,9 @@ static const struct {
     {"null_values", manifest_null_values},
     {"views_only", manifest_views_only},
     {"nests_sources", manifest_nests_sources},
+    {"path_options", manifest_own_roles},
+    {"key_options", manifest_own_roles},
+    {"state_options", manifest_own_roles},
 };
 
 /* --- all of it --- */
@@ -487,6 +519,47 @@ static void manifest_check_needs(struct manifest *m)
     }
 }
 
+/* Gives the role to the option whose name is at the top. */
+static void manifest_give_role(struct manifest *m, const char *key,
+                               unsigned role)
+{
+    struct str name = tm_check_str(m->lua, -1);
+
+    for (size_t i = 0; i < m->out->options_count; i++) {
+        if (str_eq(m->out->options[i].name, name)) {
+            m->out->options[i].roles |= role;
+            return;
+        }
+    }
+    manifest_complain(
+        m, key, arena_printf(m->options->arena, "\"%.*s\" ", STR_ARG(name)).ptr,
+        "is not an option of this plugin");
+}
+
+/* Reads a list of options from the plugin's table, which is at the top. */
+static void manifest_read_roles(struct manifest *m, const char *key,
+                                unsigned role)
+{
+    lua_State *lua = m->lua;
+    int top = lua_gettop(lua);
+    int type = lua_getfield(lua, -1, key);
+    bool is_list = type == LUA_TTABLE;
+
+    lua_pushnil(lua);
+    while (is_list && lua_next(lua, top + 1) != 0) {
+        is_list = lua_isinteger(lua, -2) && lua_type(lua, -1) == LUA_TSTRING;
+        if (is_list) {
+            manifest_give_role(m, key, role);
+        }
+        lua_pop(lua, 1);
+    }
+    lua_settop(lua, top);
+    if (!is_list && type != LUA_TNIL) {
+        manifest_complain(m, key,
+                          "expected a list of options such as { \"by\" }", "");
+    }
+}
+
 /* "by-region" of "plugins/by-region.lua". */
 static struct str manifest_file_name(struct arena *arena, const char *file)
 {
@@ -549,6 +622,10 @@ void plugin_manifest_read(lua_State *lua, struct options *o,
     lua_getfield(lua, -1, "options");
     options_declare(lua, o, lua_gettop(lua), out);
     lua_pop(lua, 1);
+    manifest_read_roles(&m, "path_options", PLUGIN_OPTION_PATH);
+    manifest_read_roles(&m, "key_options",
+                        PLUGIN_OPTION_PATH | PLUGIN_OPTION_KEY);
+    manifest_read_roles(&m, "state_options", PLUGIN_OPTION_STATE);
 }
 
 /* --- hides --- */
@@ -592,27 +669,6 @@ static void manifest_check_hiding_option(struct manifest *m, struct str name)
     manifest_complain(
         m, "hides",
         arena_printf(m->options->arena, "\"%.*s\" ", STR_ARG(name)).ptr, fault);
-}
-
-void plugin_manifest_check_api(lua_State *lua, struct options *options,
-                               const struct plugin_spec *spec,
-                               struct plugin_manifest *manifest)
-{
-    struct manifest m = {lua, options, manifest, NULL};
-    int stated = 0;
-
-    if (manifest->api < 2) {
-        return;
-    }
-    for (int32_t i = 0; stated == 0 && i < spec->files_count; i++) {
-        stated = traits_read_api(spec->files[i].text);
-    }
-    if (stated != manifest->api) {
-        manifest_complain(&m, "api",
-                          "write api = 2 without variables, and [\"api\"] = 1 "
-                          "in any other table of this file",
-                          "");
-    }
 }
 
 void plugin_manifest_check_hides(lua_State *lua, struct options *options,

@@ -24,12 +24,6 @@ extern const struct manifest_key manifest_keys[];
 void plugin_manifest_read(lua_State *lua, struct options *options,
                           struct plugin_manifest *out, unsigned *needs);
 
-/* Complains of an api = 2 that the check of the feature level would not find in
- * the source. MAY_LJMP. */
-void plugin_manifest_check_api(lua_State *lua, struct options *options,
-                               const struct plugin_spec *spec,
-                               struct plugin_manifest *manifest);
-
 /* Complains unless a plan can rely on the `hides` of the plugin at the top: see
  * traits_core.h. MAY_LJMP. */
 void plugin_manifest_check_hides(lua_State *lua, struct options *options,

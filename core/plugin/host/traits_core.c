@@ -108,29 +108,6 @@ struct str traits_find_new_key(struct str source)
     return STR_NULL;
 }
 
-int traits_read_api(struct str source)
-{
-    int api = 0;
-    struct str key = STR_NULL;
-    bool is_inherited;
-    struct lexer at;
-
-    lexer_init(&at, source);
-    while (traits_next_key(&at, &key, &is_inherited)) {
-        struct lexer value = at;
-
-        lexer_next(&value);
-        if (!str_eq(key, STR_LIT("api")) || value.kind != LEXER_NUMBER) {
-            continue;
-        }
-        if (str_eq(value.text, STR_LIT("1"))) {
-            return 1;
-        }
-        api = str_eq(value.text, STR_LIT("2")) ? 2 : api;
-    }
-    return api;
-}
-
 bool traits_asks_late(const struct plugin_source_file *files, int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
@@ -141,24 +118,21 @@ bool traits_asks_late(const struct plugin_source_file *files, int32_t count)
     return false;
 }
 
-const char *traits_find_new_api(const struct plugin_source_file *files,
-                                int32_t count)
+const char *traits_find_new_function(const struct plugin_source_file *files,
+                                     int32_t count)
 {
     static const char *const functions[] = {"tm.forward", "tm.schema.decode",
                                             "tm.schema.encode",
                                             "tm.state.is_late"};
-    const char *used = NULL;
-    int api = 0;
 
     for (int32_t i = 0; i < count; i++) {
-        api = api != 0 ? api : traits_read_api(files[i].text);
         for (size_t f = 0; f < ARRAY_COUNT(functions); f++) {
             if (lexer_has_path(files[i].text, functions[f])) {
-                used = functions[f];
+                return functions[f];
             }
         }
     }
-    return api == 2 ? "api = 2" : used;
+    return NULL;
 }
 
 static struct traits traits_of_redact(bool is_named)

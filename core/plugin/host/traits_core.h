@@ -38,13 +38,10 @@ struct traits traits_of_stored(const struct attachment *a,
 /* A key in the plugin's own table that brokers below feature level 10 refuse;
  * null: there is none. They ignore keys that it inherits from a metatable. */
 struct str traits_find_new_key(struct str source);
-/* The `api` that the file states: 1, 2, or 0 for none. With both it is 1,
- * because a released plugin may have api = 2 in its data. */
-int traits_read_api(struct str source);
 /* Whether it calls tm.state.is_late. */
 bool traits_asks_late(const struct plugin_source_file *files, int32_t count);
-/* "api = 2", or a function that needs level 10 too; NULL: it uses neither. */
-const char *traits_find_new_api(const struct plugin_source_file *files,
-                                int32_t count);
+/* A function that needs level 10; NULL: it calls none. */
+const char *traits_find_new_function(const struct plugin_source_file *files,
+                                     int32_t count);
 
 #endif

@@ -103,10 +103,11 @@ struct tm_schemas {
 
 /* What the functions of tm find of their plugin: vm_of(lua)->host. */
 struct tm_host {
-    unsigned needs;     /* of enum tm_need; nothing while the file runs */
-    const char *plugin; /* its name, for the log */
-    bool is_silent;     /* tm.log writes nothing */
-    bool logs_all;      /* tm.log has no limit of lines a second */
+    unsigned needs;         /* of enum tm_need; nothing while the file runs */
+    const char *plugin;     /* its name, for the log */
+    bool is_silent;         /* tm.log writes nothing */
+    bool logs_all;          /* tm.log has no limit of lines a second */
+    bool has_legacy_fields; /* as in struct attachment */
     struct tm_shared *shared;
     struct tm_call *call; /* NULL outside the hooks of a processor */
     uint64_t random;      /* state of tm.random */

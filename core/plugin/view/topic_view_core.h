@@ -16,6 +16,7 @@ struct topic_view {
     struct select select;
     bool stops_on_error; /* on_error = "stop" */
     bool has_tombstones;
+    bool has_legacy_fields; /* see FIELDS_LEVEL; not a part of its definition */
 };
 
 /* Whether the record passes `where` and `tombstones`. */

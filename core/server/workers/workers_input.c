@@ -43,6 +43,7 @@ static void workers_input_processor(struct workers_entry *entry,
              JSON_NUMBER("generation", attached->generation),
              JSON_BYTES("options", attached->options),
              JSON_NUMBER("on_error", (int)attached->on_error),
+             JSON_BOOL("legacy_fields", attached->has_legacy_fields),
              JSON_NUMBER("node_id", controller_node_id(options->controller)),
              JSON_NUMBER("memory_bytes", options->plugin_memory_bytes),
              JSON_NUMBER("time_factor", options->plugin_time_factor));

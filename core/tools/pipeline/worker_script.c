@@ -43,6 +43,8 @@ static enum err worker_script_load(struct worker *worker,
                      worker->targets_count},
         .node_id = (int32_t)jsontree_number(given, "node_id"),
         .generation = (int32_t)jsontree_number(given, "generation"),
+        .has_legacy_fields =
+            jsontree_member(given, "legacy_fields")->whole != 0,
         .logs_load_once = true};
 
     for (const struct jsontree *at = list->first; at != NULL; at = at->next) {

@@ -66,7 +66,9 @@ def test_run_warns_only_of_a_named_field(tmp_path, body, field):
     (script("tm.state.set('a', 1, 0)", 2, "tm.emit {}"), "value is missing"),
     (script("tm.state.set('a', 1, 0)", 1, "tm.emit { value = nil }"),
      "writes a null value"),
-    (script("", "3 - 1"), "write api = 2 without variables"),
+    (script("tm.emit {}", "3 - 1"), "value is missing"),
+    ("local weight = { web = 3, api = 1 }\n" + script("tm.emit {}", 2),
+     "value is missing"),
     ("return { api = 2, on_produce = function() return 'n' .. 42 end }",
      "n42")])
 def test_the_rules_of_each_api(tmp_path, text, expected):
@@ -93,9 +95,10 @@ def test_the_new_api_waits_for_the_upgrade(tmp_path, start_broker):
     site = Site(tmp_path, two=script("", 2), copy=script("tm.forward()"),
                 read=script("tm.schema.decode(record.value)"),
                 write=script("tm.schema['encode']('s', 1)"),
+                computed="local t = { api = 1 }\n" + script("", "3 - 1"),
                 data=script("tm.emit { value = { api = 2 } }"))
     site.start(start_broker, "", **{"cluster.max_feature_level": 9})
-    for name in "two", "copy", "read", "write":
+    for name in "two", "computed", "copy", "read", "write":
         assert f"{name} needs feature level 10" in str(
             site.plan(CONFIG % repr(name), code=1))
     site.plugin("other", "return { api = 2, on_produce = function() end }")
