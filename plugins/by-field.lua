@@ -19,11 +19,13 @@ local MISTAKES = {
   "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.",
   "[*%[%]{},\"`\\%c]", "%.'", "'%.", "%. ", " %.",
 }
+local QUOTED = '%."[^".\\]+%.[^"\\]+"%f[.]' -- a name with dots
 
 ---@param given string
 ---@return string # the path without its backslashes
 local function check_path(given)
   local bare = "." .. given:gsub("\\[^%a.]", "_") .. "."
+  bare = bare:gsub(QUOTED, "._")
   for _, mistake in ipairs(MISTAKES) do
     if given ~= "" and bare:find(mistake) then
       error(('field "%s" is not a path: write names and indexes with dots \z
@@ -103,7 +105,7 @@ local function check_formats(options)
 end
 
 ---@type tidemark.Partitioner
-return {
+local plugin = {
   api = 1,
   kind = "partitioner",
   name = "by-field",
@@ -147,3 +149,6 @@ return {
     return place(as_text(value), #all)
   end,
 }
+
+-- This key is inherited, because older brokers refuse it in the table itself.
+return setmetatable(plugin, { __index = { path_options = { "field" } } })

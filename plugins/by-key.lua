@@ -27,7 +27,7 @@ local function read_field(record)
 end
 
 ---@type tidemark.Router
-return {
+local plugin = {
   api = 1,
   kind = "router",
   name = "by-key",
@@ -60,3 +60,6 @@ return {
     return routing
   end,
 }
+
+-- This key is inherited, because older brokers refuse it in the table itself.
+return setmetatable(plugin, { __index = { path_options = { "field" } } })

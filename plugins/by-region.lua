@@ -13,11 +13,13 @@ local MISTAKES = {
   "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.",
   "[*%[%]{},\"`\\%c]", "%.'", "'%.", "%. ", " %.",
 }
+local QUOTED = '%."[^".\\]+%.[^"\\]+"%f[.]' -- a name with dots
 
 ---@param path string
 ---@return string # the path without its backslashes
 local function check_path(path)
   local bare = "." .. path:gsub("\\[^%a.]", "_") .. "."
+  bare = bare:gsub(QUOTED, "._")
   for _, mistake in ipairs(MISTAKES) do
     if path ~= "" and bare:find(mistake) then
       error(('field "%s" is not a path: write names and indexes with dots \z
@@ -28,7 +30,7 @@ local function check_path(path)
   return (path:gsub("\\(.)", "%1"))
 end
 
-return {
+local plugin = {
   api = 1,
   kind = "partitioner",
   name = "by-region",
@@ -62,3 +64,6 @@ return {
     return home
   end,
 }
+
+-- This key is inherited, because older brokers refuse it in the table itself.
+return setmetatable(plugin, { __index = { path_options = { "field" } } })

@@ -140,6 +140,10 @@
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
 ---@field options table<string, tidemark.Option>?
+---The options that have paths of fields which it reads.
+---@field path_options string[]?
+---The options with paths of fields that become keys of its output.
+---@field key_options string[]?
 ---Called once in each thread, before any record.
 ---@field init fun(options: table, env: tidemark.Env)?
 ---Called when the plugin is replaced or stopped.
@@ -184,6 +188,10 @@
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
 ---@field options table<string, tidemark.Option>?
+---The options that have paths of fields which it reads.
+---@field path_options string[]?
+---The options with paths of fields that become keys of its output.
+---@field key_options string[]?
 ---Called once in each thread, before any record.
 ---@field init fun(options: table, env: tidemark.Env)?
 ---Called when the plugin is replaced or stopped.
@@ -284,6 +292,10 @@
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
 ---@field options table<string, tidemark.Option>?
+---The options that have paths of fields which it reads.
+---@field path_options string[]?
+---The options with paths of fields that become keys of its output.
+---@field key_options string[]?
 ---Called once in each thread, before any record.
 ---@field init fun(options: table, env: tidemark.Env)?
 ---Called when the plugin is replaced or stopped.
@@ -343,6 +355,12 @@
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
 ---@field options table<string, tidemark.Option>?
+---The options that have paths of fields which it reads.
+---@field path_options string[]?
+---The options with paths of fields that become keys of its output.
+---@field key_options string[]?
+---The options whose change makes its state useless.
+---@field state_options string[]?
 ---Called once in each thread, before any record.
 ---@field init fun(options: table, env: tidemark.Env)?
 ---Called when the plugin is replaced or stopped.
@@ -385,6 +403,10 @@
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
 ---@field options table<string, tidemark.Option>?
+---The options that have paths of fields which it reads.
+---@field path_options string[]?
+---The options with paths of fields that become keys of its output.
+---@field key_options string[]?
 ---Called once in each thread, before any record.
 ---@field init fun(options: table, env: tidemark.Env)?
 ---Called when the plugin is replaced or stopped.

@@ -6,6 +6,7 @@
 #include "base/escape.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "config/plan/dataflow_reads_core.h"
 #include "config/plan/exposure_core.h"
 
 struct exposure_watch {
@@ -22,6 +23,30 @@ static struct exposure_side watch_take_side(const struct exposure_watch *watch)
 
     return (struct exposure_side){dataflow_of(state, NULL, 0),
                                   auth_ref(state->auth)};
+}
+
+/* A loop cannot load a stored processor, so the declared one tells its roles.
+ */
+static void watch_note_keys(struct exposure_watch *watch)
+{
+    const struct settings *settings = watch->options.settings;
+    const struct state *state = controller_state(watch->options.controller);
+
+    for (size_t i = 0; i < settings->pipeline_count; i++) {
+        const struct settings_lineup *declared =
+            settings->pipelines[i].processor;
+        const struct pipeline *now = pipelines_find(
+            state->topics.pipelines, str_of(settings->pipelines[i].name));
+
+        if (now != NULL && declared != NULL && declared->count > 0 &&
+            str_eq(declared->items->spec.plugin, now->processor.plugin)) {
+            dataflow_note_keys(
+                &watch->after.flow,
+                &(struct dataflow_reads){.name = now->name,
+                                         .plugin = declared->items,
+                                         .options = now->processor.options});
+        }
+    }
 }
 
 /* On a plugin thread, because many ACLs and views take long. */
@@ -63,6 +88,7 @@ static void watch_reconciled(void *arg, const struct reconcile_result *result)
     watch->result = *result;
     if (changes > 0) {
         watch->after = watch_take_side(watch);
+        watch_note_keys(watch);
     }
     watch->work = (struct work){.run = watch_compare,
                                 .done = watch_end,

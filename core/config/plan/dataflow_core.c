@@ -50,33 +50,12 @@ static void builder_add_serializer(struct builder *b,
                                    struct dataflow_node *node,
                                    const struct attachment_spec *spec)
 {
-    const struct traits *traits = builder_traits(b, spec);
-    struct dataflow_mask mask = {
-        .at_fetch = (spec->flags & ATTACHMENT_HAS_ON_FETCH) != 0};
-    size_t before = node->masks_count;
+    size_t before = node->masks.count;
 
-    if (!str_eq(spec->words.mode, STR_LIT("live"))) {
-        return;
-    }
-    mask.except =
-        arena_str(b->arena, plan_member(spec->options, STR_LIT("except")));
-    for (int32_t i = 0; i < traits->options_count; i++) {
-        struct jsonscan list =
-            plan_texts(plan_member(spec->options, traits->options[i]));
-        struct str field;
-
-        while (plan_next_text(&list, &field)) {
-            mask.field = arena_str(b->arena, field);
-            *ARRAY_PUSH_LEAN(b->arena, node->masks, node->masks_count) = mask;
-        }
-    }
-    if (node->masks_count > before) {
-        return;
-    }
-    if (traits->hides && !traits->is_guess) {
-        *ARRAY_PUSH_LEAN(b->arena, node->masks, node->masks_count) = mask;
-    } else {
-        node->filters |= node->resource == RESOURCE_VIEW;
+    if (str_eq(spec->words.mode, STR_LIT("live"))) {
+        hiding_add(&node->masks, spec, builder_traits(b, spec), b->arena);
+        node->filters |=
+            node->resource == RESOURCE_VIEW && node->masks.count == before;
     }
 }
 
@@ -165,8 +144,7 @@ static void builder_replace_serializers(struct builder *b,
 {
     struct dataflow_node *node = builder_node(b, item->name);
 
-    node->masks = NULL;
-    node->masks_count = 0;
+    node->masks = (struct hidings){0};
     node->serializers_divert = item->lineup->has_dead_letters;
     for (int32_t i = 0; i < item->lineup->count; i++) {
         builder_add_serializer(b, node, &item->lineup->items[i].spec);
@@ -247,6 +225,12 @@ static void builder_link(struct builder *b, struct dataflow_node *node)
             (struct dataflow_edge){link->role, from == node ? other : node};
         if (link->role == LINEAGE_SOURCE && node->resource == RESOURCE_VIEW) {
             node->source = other;
+        } else if (link->role == LINEAGE_SOURCE) {
+            *ARRAY_PUSH_LEAN(b->arena, node->sources, node->sources_count) =
+                other;
+        } else if (link->role == LINEAGE_TARGET) {
+            *ARRAY_PUSH_LEAN(b->arena, other->writers, other->writers_count) =
+                node;
         }
     }
     node->lineage = (struct lineage){0}; /* it borrows from the state */

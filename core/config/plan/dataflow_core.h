@@ -8,12 +8,12 @@
 
 #include "config/plan/plan.h"
 #include "metadata/model/lineage_core.h"
+#include "plugin/host/hiding_core.h"
 
-/* One hidden field of a live serializer. */
-struct dataflow_mask {
-    struct str field;  /* null: the plugin does not list its fields */
-    struct str except; /* the exempt principals, as a JSON array */
-    bool at_fetch;     /* otherwise the field is never stored */
+/* A field of a source that a processor makes the key in its first target. */
+struct dataflow_key {
+    const struct dataflow_node *source;
+    struct str path;
 };
 
 struct dataflow_edge {
@@ -24,9 +24,8 @@ struct dataflow_edge {
 struct dataflow_node {
     enum resource resource;
     struct str name;
-    bool is_stored; /* a topic that exists, and that the plan keeps */
-    struct dataflow_mask *masks;
-    size_t masks_count;
+    bool is_stored;          /* a topic that exists, and that the plan keeps */
+    struct hidings masks;    /* of its live serializers */
     bool serializers_divert; /* records to the topic's dead letters */
     bool partitioner_diverts;
     bool has_processor;
@@ -36,6 +35,12 @@ struct dataflow_node {
     struct dataflow_node *source; /* of a view */
     struct dataflow_edge *edges;  /* to the nodes that get its records */
     size_t edges_count;
+    const struct dataflow_node **sources; /* of a pipeline, in their order */
+    size_t sources_count;
+    const struct dataflow_node **writers; /* the pipelines with this target */
+    size_t writers_count;
+    struct dataflow_key *keys; /* see dataflow_note_keys() */
+    size_t keys_count;
     struct lineage lineage; /* private */
 };
 

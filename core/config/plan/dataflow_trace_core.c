@@ -2,6 +2,7 @@
  * its depth. */
 #include "config/plan/dataflow_trace_core.h"
 
+#include "config/plan/dataflow_reads_core.h"
 #include "config/plan/plan_private.h"
 
 /* Joins of joins multiply the paths of a field. After so many, each further
@@ -14,47 +15,14 @@ struct tracer {
     struct arena *arena;
     struct map stored; /* the most certain trail to each topic, for each path */
     int32_t nested_count;
-    struct map shown; /* the listed trail of each topic and view */
+    struct map shown; /* the listed trails of each topic and view */
     const struct trail **end;
 };
-
-/* Takes the next name of a path; empty at its end. It skips the indexes of
- * `select`, because a mask's path applies to all items of an array. */
-static struct str path_next_name(struct str *path)
-{
-    while (path->len > 0) {
-        struct str name = str_sub(path->ptr, 0);
-        int64_t index;
-
-        while (name.len < path->len &&
-               strchr(".[]", name.ptr[name.len]) == NULL) {
-            name.len++;
-        }
-        path->ptr += MIN(name.len + 1, path->len);
-        path->len -= MIN(name.len + 1, path->len);
-        if (name.len > 0 && !str_to_i64(name, &index)) {
-            return name;
-        }
-    }
-    return STR_LIT("");
-}
-
-bool dataflow_path_contains(struct str outer, struct str inner)
-{
-    struct str name;
-
-    while ((name = path_next_name(&outer)).len > 0) {
-        if (!str_eq(name, path_next_name(&inner))) {
-            return false;
-        }
-    }
-    return true;
-}
 
 /* A further mask that does not list its fields is trusted. So is any mask of a
  * view, if the hidden fields are unknown: views differ on purpose. */
 static bool trace_mask_covers(const struct dataflow_node *node,
-                              const struct dataflow_mask *mask,
+                              const struct hiding *mask,
                               const struct hidden *hidden)
 {
     bool is_origin = str_eq(node->name, hidden->origin);
@@ -64,12 +32,13 @@ static bool trace_mask_covers(const struct dataflow_node *node,
     case HIDDEN_FIELD:
         return str_is_null(mask->field)
                    ? !is_origin
-                   : dataflow_path_contains(mask->field, hidden->field);
+                   : hiding_covers(mask->field, hidden->field, false);
     case HIDDEN_BY_MASK:
         return is_view || str_is_null(mask->field);
     case HIDDEN_BY_VIEW:
         return is_view || (!is_origin && str_is_null(mask->field));
     case HIDDEN_BY_FILTER:
+    case HIDDEN_IN_KEY:
         break;
     }
     return false;
@@ -79,14 +48,12 @@ bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
                       struct str except)
 {
     struct arena arena = {0};
-    const struct str *roles;
-    int32_t count = authorizer_roles(auth, reader, &arena, &roles);
-    bool is_exempt = plan_lists(except, reader->name);
+    struct hiding_reader with_roles = {.name = reader->name};
+    bool is_exempt;
 
-    for (int32_t i = 0; i < count && !is_exempt; i++) {
-        is_exempt = plan_lists(
-            except, arena_printf(&arena, "Role:%.*s", STR_ARG(roles[i])));
-    }
+    with_roles.roles_count =
+        authorizer_roles(auth, reader, &arena, &with_roles.roles);
+    is_exempt = hiding_exempts(except, &with_roles);
     arena_reset(&arena);
     return is_exempt;
 }
@@ -94,15 +61,14 @@ bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
 /* reader: NULL for one that no mask exempts. */
 static bool trace_masks_for(const struct tracer *t,
                             const struct dataflow_node *node, bool at_fetch,
-                            const struct principal *reader)
+                            const struct hiding_reader *reader)
 {
-    for (size_t i = 0; i < node->masks_count; i++) {
-        const struct dataflow_mask *mask = &node->masks[i];
+    for (size_t i = 0; i < node->masks.count; i++) {
+        const struct hiding *mask = &node->masks.items[i];
 
         if (mask->at_fetch == at_fetch &&
             trace_mask_covers(node, mask, t->hidden) &&
-            (reader == NULL ||
-             !dataflow_exempts(t->auth, reader, mask->except))) {
+            (reader == NULL || !hiding_exempts(mask->except, reader))) {
             return true;
         }
     }
@@ -124,20 +90,19 @@ static bool trace_passes_view(const struct dataflow_node *view,
     struct str path;
 
     while (hidden->kind == HIDDEN_FIELD && plan_next_text(&list, &path)) {
-        if (dataflow_path_contains(path, hidden->field) ||
-            dataflow_path_contains(hidden->field, path)) {
+        if (hiding_reach(path, hidden->field) != HIDING_APART) {
             return true;
         }
     }
-    return view->select.len == 0 &&
+    return (view->select.len == 0 || hidden->kind == HIDDEN_IN_KEY) &&
            (hidden->kind != HIDDEN_BY_FILTER ||
-            (!view->filters && view->masks_count == 0));
+            (!view->filters && view->masks.count == 0));
 }
 
 /* The masks of a view's source apply to the readers of the view too. */
 static bool trace_shows(const struct tracer *t,
                         const struct dataflow_node *node,
-                        const struct principal *reader)
+                        const struct hiding_reader *reader)
 {
     return !trace_masks_for(t, node, true, reader) &&
            (node->source == NULL ||
@@ -151,7 +116,8 @@ static struct trail *trace_step(const struct tracer *t,
     struct trail *trail = ARENA_NEW(t->arena, struct trail);
 
     /* The listed fields of its masks may be the unknown ones. */
-    is_certain &= to->masks_count == 0 || t->hidden->kind == HIDDEN_FIELD;
+    is_certain &= to->masks.count == 0 || t->hidden->kind == HIDDEN_FIELD ||
+                  t->hidden->kind == HIDDEN_IN_KEY;
     *trail = (struct trail){
         .node = to, .from = from, .is_certain = is_certain && from->is_certain};
     return trail;
@@ -159,15 +125,19 @@ static struct trail *trace_step(const struct tracer *t,
 
 static void trace_list(struct tracer *t, const struct trail *at)
 {
-    struct trail *listed = map_find(&t->shown, at->node->name);
+    bool is_in_key = t->hidden->kind == HIDDEN_IN_KEY;
+    struct str key =
+        arena_printf(t->arena, "%s %d", at->node->name.ptr, is_in_key);
+    struct trail *listed = map_find(&t->shown, key);
 
     if (listed == NULL) {
         listed = ARENA_NEW(t->arena, struct trail);
-        (void)map_put(&t->shown, at->node->name, listed);
+        (void)map_put(&t->shown, key, listed);
         *t->end = listed;
         t->end = &listed->next;
     }
-    *listed = (struct trail){at->node, at->from, at->is_certain, listed->next};
+    *listed = (struct trail){at->node, at->from, at->is_certain, is_in_key,
+                             listed->next};
 }
 
 static void trace_stored(struct tracer *t, struct trail *at);
@@ -194,7 +164,8 @@ static void trace_nested(struct tracer *t, struct str source, struct trail *at)
     const struct hidden *outer = t->hidden;
     struct hidden nested = *outer;
 
-    nested.field = arena_printf(t->arena, "%.*s.%.*s", STR_ARG(source),
+    nested.field = arena_printf(t->arena, "%s.%.*s",
+                                hiding_enter(STR_LIT(""), source, t->arena).ptr,
                                 STR_ARG(outer->field));
     t->hidden = &nested;
     t->nested_count++;
@@ -202,17 +173,38 @@ static void trace_nested(struct tracer *t, struct str source, struct trail *at)
     t->hidden = outer;
 }
 
+/* No mask and no `select` hides a key. */
+static void trace_keys(struct tracer *t, const struct trail *at,
+                       const struct dataflow_node *source)
+{
+    const struct dataflow_node *pipeline = at->node;
+    const struct hidden *outer = t->hidden;
+    const struct hidden key = {HIDDEN_IN_KEY, STR_LIT(""), outer->origin};
+
+    for (size_t i = 0; i < pipeline->keys_count; i++) {
+        if (pipeline->keys[i].source == source &&
+            hiding_reach(pipeline->keys[i].path, outer->field) !=
+                HIDING_APART) {
+            t->hidden = &key;
+            trace_produced(t, trace_step(t, at, pipeline->edges[0].to, true));
+            t->hidden = outer;
+        }
+    }
+}
+
 static void trace_pipeline(struct tracer *t, const struct trail *from,
                            const struct dataflow_edge *input)
 {
     const struct dataflow_node *pipeline = input->to;
     const struct trail *at = trace_step(t, from, pipeline, true);
-    struct principal reader = {
-        .name = arena_printf(t->arena, "User:" PIPELINE_ID_PREFIX "%s",
-                             pipeline->name.ptr)};
+    struct hiding_reader reader =
+        dataflow_pipeline_reader(t->auth, pipeline->name, t->arena);
 
     if (!trace_shows(t, from->node, &reader)) {
         return;
+    }
+    if (input->role == LINEAGE_SOURCE && t->hidden->kind == HIDDEN_FIELD) {
+        trace_keys(t, at, from->node);
     }
     for (size_t i = 0; i < pipeline->edges_count; i++) {
         const struct dataflow_edge *out = &pipeline->edges[i];
@@ -236,7 +228,7 @@ static void trace_stored(struct tracer *t, struct trail *at)
 {
     const struct dataflow_node *node = at->node;
     struct str key =
-        t->nested_count > TRACE_NESTED_MAX
+        t->nested_count > TRACE_NESTED_MAX && t->hidden->kind != HIDDEN_IN_KEY
             ? node->name
             : arena_printf(t->arena, "%.*s %.*s", STR_ARG(node->name),
                            STR_ARG(t->hidden->field));

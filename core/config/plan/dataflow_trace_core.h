@@ -14,6 +14,7 @@ enum hidden_kind {
     HIDDEN_BY_MASK,   /* the unknown fields of a mask of the origin */
     HIDDEN_BY_VIEW,   /* the fields that a view leaves out */
     HIDDEN_BY_FILTER, /* the records that a view leaves out */
+    HIDDEN_IN_KEY,    /* a field that has become a key; only within a trace */
 };
 
 struct hidden {
@@ -27,6 +28,7 @@ struct trail {
     const struct dataflow_node *node;
     const struct trail *from; /* NULL: the node is the origin */
     bool is_certain; /* otherwise a processor or a queue's workers decide */
+    bool is_in_key;  /* otherwise the data is in the value */
     const struct trail *next;
 };
 
@@ -39,8 +41,6 @@ const struct trail *dataflow_trace(const struct dataflow *flow,
 /* Whether the node masks the data, at a fetch or else before it is stored. */
 bool dataflow_masks(const struct dataflow_node *node,
                     const struct hidden *hidden, bool at_fetch);
-/* Whether `inner` is the same field as `outer`, or lies within it. */
-bool dataflow_path_contains(struct str outer, struct str inner);
 /* Whether a mask's `except` lists the reader or one of its roles. */
 bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
                       struct str except);

@@ -121,14 +121,17 @@ static bool secret_binds_all(const struct secret *secret)
 }
 
 /* Where the origin has masks, they define the secrets, and its views are often
- * only convenient. Then a processor is not suspected of bypassing a view. */
+ * only convenient. Then a processor is not suspected of bypassing a view.
+ * A key gets a warning only where it is certain, because no mask could end it.
+ */
 static bool secret_ignores(const struct secret *secret,
                            const struct trail *trail)
 {
     const struct dataflow_node *source = secret->guard->source;
 
-    return source != NULL && source->masks_count > 0 &&
-           secret->hidden.kind != HIDDEN_FIELD && !trail->is_certain;
+    return !trail->is_certain &&
+           (trail->is_in_key || (source != NULL && source->masks.count > 0 &&
+                                 secret->hidden.kind != HIDDEN_FIELD));
 }
 
 /* Readers of both a view and its source get a warning from plan_policy.c. */
@@ -168,8 +171,9 @@ static void survey_report(struct survey *s, const struct secret *secret,
                           const struct trail *trail, struct str reader)
 {
     struct arena arena = {0};
-    struct str key = arena_printf(&arena, "%s %s %d", secret->guard->name.ptr,
-                                  trail->node->name.ptr, str_is_null(reader));
+    struct str key = arena_printf(
+        &arena, "%s %s %d %d", secret->guard->name.ptr, trail->node->name.ptr,
+        str_is_null(reader), trail->is_in_key);
     struct finding *finding = map_find(&s->found, key);
 
     if (finding == NULL && map_count(&s->found) < EXPOSURE_WARNINGS_MAX) {
@@ -201,9 +205,9 @@ static bool survey_is_new(struct survey *s, const struct secret *secret,
                           const struct trail *trail, struct str reader)
 {
     struct arena arena = {0};
-    struct str key =
-        arena_printf(&arena, "%s %s\n%.*s", trail->node->name.ptr,
-                     hidden_key(&secret->hidden, &arena).ptr, STR_ARG(reader));
+    struct str key = arena_printf(
+        &arena, "%s %d %s\n%.*s", trail->node->name.ptr, trail->is_in_key,
+        hidden_key(&secret->hidden, &arena).ptr, STR_ARG(reader));
     const struct trail *known = map_find(&s->known, key);
 
     if (s->before == NULL && map_count(&s->known) < EXPOSURE_KNOWN_MAX) {
@@ -223,12 +227,12 @@ static void survey_open_trail(struct survey *s, const struct secret *secret,
     if (!survey_is_new(s, secret, trail, all)) {
         return;
     }
-    if (trail_is_own_letters(trail) && trail->node->masks_count == 0) {
+    if (trail_is_own_letters(trail) && trail->node->masks.count == 0) {
         /* settings_warnings.c names the letters that are certain. */
         if (!trail->is_certain) {
             names_add(&s->queued, secret->guard->name, &s->arena);
         }
-    } else if (!trail_needs_queue(trail) || trail->node->masks_count > 0) {
+    } else if (!trail_needs_queue(trail) || trail->node->masks.count > 0) {
         survey_report(s, secret, trail, all);
     }
 }
@@ -250,7 +254,8 @@ static void survey_trail(struct survey *s, const struct secret *secret,
 
 static bool trail_reaches(const struct trail *list, struct str name)
 {
-    while (list != NULL && !str_eq(list->node->name, name)) {
+    while (list != NULL &&
+           (list->is_in_key || !str_eq(list->node->name, name))) {
         list = list->next;
     }
     return list != NULL;
@@ -298,7 +303,7 @@ static void survey_secret(struct survey *s, struct secret secret)
         if (survey_enforces(s) && at->node != secret.guard->source &&
             !secret_ignores(&secret, at)) {
             survey_trail(s, &secret, at);
-        } else if (secret_binds_all(&secret)) {
+        } else if (secret_binds_all(&secret) && !secret_ignores(&secret, at)) {
             survey_open_trail(s, &secret, at);
         }
     }
@@ -310,8 +315,8 @@ static void survey_secret(struct survey *s, struct secret secret)
 static void survey_masks(struct survey *s, const struct dataflow_node *guard,
                          const struct dataflow_node *origin)
 {
-    for (size_t i = 0; i < guard->masks_count; i++) {
-        const struct dataflow_mask *mask = &guard->masks[i];
+    for (size_t i = 0; i < guard->masks.count; i++) {
+        const struct hiding *mask = &guard->masks.items[i];
         struct hidden hidden = {HIDDEN_FIELD, mask->field, origin->name};
 
         if (str_is_null(mask->field)) {
@@ -416,6 +421,13 @@ static const char *finding_remedy(const struct survey *s,
             ? arena_printf(arena, "deny them read on %s", place).ptr
             : "turn security on";
 
+    if (trail->is_in_key) {
+        return arena_printf(arena,
+                            "no mask hides a key, so %s, or let the pipeline "
+                            "group by a field that is not secret",
+                            first)
+            .ptr;
+    }
     if (is_state && f->readers.text == NULL) {
         return "pause the pipeline and delete that topic, or keep readers out";
     }
@@ -463,9 +475,10 @@ static struct str finding_text(const struct survey *s, const struct finding *f,
             finding_remedy(s, f, arena));
     }
     return arena_printf(
-        arena, "%s %s %s in %s (%s): %s", names_text(&f->readers, arena),
+        arena, "%s %s %s in %s%s (%s): %s", names_text(&f->readers, arena),
         trail->is_certain ? "can read" : "may find", data,
-        trail->node->name.ptr, path, finding_remedy(s, f, arena));
+        trail->is_in_key ? "the keys of " : "", trail->node->name.ptr, path,
+        finding_remedy(s, f, arena));
 }
 
 struct plan_warnings exposure_compare(const struct exposure_side *before,

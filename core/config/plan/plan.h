@@ -105,9 +105,10 @@ struct plan_setting {
 /* The latest records of a view's source. */
 struct plan_matches {
     int32_t records;
-    int32_t shown;      /* by the view as it is declared */
-    int32_t failed;     /* a plugin or `select` fails for them */
-    struct str unknown; /* why they were not counted; null: they were */
+    int32_t shown;          /* by the view as it is declared */
+    int32_t failed;         /* a plugin or `select` fails for them */
+    struct str unknown;     /* why they were not counted; null: they were */
+    bool differs_as_legacy; /* from the same view without legacy fields */
 };
 
 /* What a new or changed serializer does with the latest records. */

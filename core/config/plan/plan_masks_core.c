@@ -5,7 +5,9 @@
  * fetch may hide something too. */
 #include "config/plan/plan_private.h"
 
+#include "base/array.h"
 #include "cluster/controller/plugin_attach_core.h"
+#include "plugin/host/hiding_core.h"
 
 enum { MASKS_SHOWN_BYTES = 1000 };
 
@@ -36,30 +38,26 @@ static const char *masks_list_uncovered(const struct attachment *now,
                                         const struct settings_plugin *wanted,
                                         struct arena *arena)
 {
-    struct str hidden = STR_LIT("");
-    size_t kept;
+    struct attachment_spec stored = attachment_spec_of(now);
+    struct str text = STR_LIT("");
+    struct hidings kept = {0};
+    struct hidings old = {0};
 
     if (wanted != NULL) {
         struct traits after = settings_traits(wanted);
 
-        for (int32_t i = 0; i < after.options_count; i++) {
-            struct str list =
-                plan_member(wanted->spec.options, after.options[i]);
+        hiding_add(&kept, &wanted->spec, &after, arena);
+    }
+    hiding_add(&old, &stored, before, arena);
+    for (size_t i = 0; i < old.count && text.len < MASKS_SHOWN_BYTES; i++) {
+        struct str field = old.items[i].field;
 
-            hidden = arena_printf(arena, "%s%.*s", hidden.ptr, STR_ARG(list));
+        if (!str_is_null(field) && !hiding_lists(&kept, field)) {
+            text = arena_printf(arena, "%s \"%s\"", text.ptr, field.ptr);
+            *ARRAY_PUSH_LEAN(arena, kept.items, kept.count) = old.items[i];
         }
     }
-    kept = hidden.len;
-    for (int32_t i = 0; i < before->options_count; i++) {
-        struct str list = plan_member(now->options, before->options[i]);
-        struct str field;
-
-        while (hidden.len - kept < MASKS_SHOWN_BYTES &&
-               !str_is_null(field = plan_find_missing(list, hidden))) {
-            hidden = arena_printf(arena, "%s %.*s", hidden.ptr, STR_ARG(field));
-        }
-    }
-    return hidden.ptr + kept;
+    return text.ptr;
 }
 
 /* Warns of uncovered fields and new exceptions. Returns false if the options do
@@ -257,14 +255,15 @@ bool plan_masks_no_less(const struct plan_work *work,
 }
 
 static bool masks_exempts(const struct state *state,
-                          const struct lineup *serializers, struct str quoted)
+                          const struct lineup *serializers, struct str role)
 {
+    const struct hiding_reader reader = {.roles = &role, .roles_count = 1};
+
     for (int32_t i = 0; i < lineup_count(serializers); i++) {
         const struct attachment *at = &serializers->items[i];
         struct str except = plan_member(at->options, STR_LIT("except"));
 
-        if (at->mode == ATTACHMENT_LIVE &&
-            memmem(except.ptr, except.len, quoted.ptr, quoted.len) != NULL &&
+        if (at->mode == ATTACHMENT_LIVE && hiding_exempts(except, &reader) &&
             traits_of_stored(at, state->plugins).hides) {
             return true;
         }
@@ -272,19 +271,17 @@ static bool masks_exempts(const struct state *state,
     return false;
 }
 
-struct str plan_find_unmasked(const struct state *state, struct str role,
-                              struct arena *arena)
+struct str plan_find_unmasked(const struct state *state, struct str role)
 {
-    struct str quoted = arena_printf(arena, "\"Role:%.*s\"", STR_ARG(role));
     struct topic *topic;
 
     for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
-        if (masks_exempts(state, topic->serializers, quoted)) {
+        if (masks_exempts(state, topic->serializers, role)) {
             return topic->name;
         }
     }
     for (size_t at = 0; topics_next_view(&state->topics, &at, &topic);) {
-        if (masks_exempts(state, topic->serializers, quoted)) {
+        if (masks_exempts(state, topic->serializers, role)) {
             return topic->name;
         }
     }

@@ -40,19 +40,6 @@ bool plan_next_text(struct jsonscan *texts, struct str *out)
     return true;
 }
 
-bool plan_lists(struct str list, struct str text)
-{
-    struct jsonscan texts = plan_texts(list);
-    struct str at;
-
-    while (plan_next_text(&texts, &at)) {
-        if (str_eq(at, text)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct str plan_find_missing(struct str list, struct str others)
 {
     struct jsonscan texts = plan_texts(list);

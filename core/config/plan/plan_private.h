@@ -91,6 +91,10 @@ void plan_compare_pipelines(struct plan_work *work);
 bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
                              struct str config);
 
+/* plan_masked_core.c: refuses plugins that would decide by a masked field;
+ * after the pipelines. */
+void plan_refuse_masked_reads(struct plan_work *work);
+
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);
 
@@ -107,8 +111,7 @@ void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item);
 bool plan_masks_no_less(const struct plan_work *work,
                         const struct plan_item *item);
 /* One topic or view whose mask does not apply to the role; null: none. */
-struct str plan_find_unmasked(const struct state *state, struct str role,
-                              struct arena *arena);
+struct str plan_find_unmasked(const struct state *state, struct str role);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */
@@ -155,8 +158,6 @@ struct str plan_member(struct str object, struct str name);
 /* Walks the texts of a JSON array. Any other value counts as an empty array. */
 struct jsonscan plan_texts(struct str list);
 bool plan_next_text(struct jsonscan *texts, struct str *out);
-/* Whether a JSON array has the text. */
-bool plan_lists(struct str list, struct str text);
 /* The first text of a JSON array that `others` lacks, with its quotes; null:
  * there is none. */
 struct str plan_find_missing(struct str list, struct str others);

@@ -23,7 +23,8 @@ enum leaks_part { LEAKS_VALUE, LEAKS_KEY, LEAKS_HEADER };
 struct leaks_place {
     const struct dataflow_node *target; /* NULL: it is in an input */
     enum leaks_part part;
-    struct str path; /* or the header's name */
+    struct str path;  /* or the header's name */
+    struct str field; /* that path for hiding_covers() */
 };
 
 struct leaks_output {
@@ -32,7 +33,7 @@ struct leaks_output {
 };
 
 struct leaks_secret {
-    const struct dataflow_mask *mask;
+    const struct hiding *mask;
     struct str guard; /* the topic or view with that mask */
 };
 
@@ -68,7 +69,7 @@ static bool leaks_covers(struct leaks *leaks, struct str field,
                                          : NULL;
 
     for (size_t i = 0; names != NULL && i < names->count; i++) {
-        if (mask_covers(names->paths[i], at.path, names->has_struct)) {
+        if (hiding_covers(names->paths[i], at.field, names->has_struct)) {
             return true;
         }
     }
@@ -84,16 +85,16 @@ static void leaks_add_input(struct leaks *leaks, struct leaks_place at,
 
     for (const struct dataflow_node *node = leaks->input; node != NULL;
          node = node->source) {
-        for (size_t i = 0; i < node->masks_count; i++) {
-            if (!leaks_covers(leaks, node->masks[i].field, at)) {
+        for (size_t i = 0; i < node->masks.count; i++) {
+            if (!leaks_covers(leaks, node->masks.items[i].field, at)) {
                 continue;
             }
             if (!dataflow_exempts(leaks->after->auth, &leaks->feed->user,
-                                  node->masks[i].except)) {
+                                  node->masks.items[i].except)) {
                 return; /* the text is the mask's replacement */
             }
             secret = ARENA_NEW(&leaks->arena, struct leaks_secret);
-            *secret = (struct leaks_secret){&node->masks[i], node->name};
+            *secret = (struct leaks_secret){&node->masks.items[i], node->name};
         }
     }
     if (secret == NULL) {
@@ -121,8 +122,8 @@ static void leaks_add(struct leaks *leaks, struct leaks_place at,
         leaks_add_input(leaks, at, text);
         return;
     }
-    for (size_t i = 0; i < at.target->masks_count; i++) {
-        struct str field = at.target->masks[i].field;
+    for (size_t i = 0; i < at.target->masks.count; i++) {
+        struct str field = at.target->masks.items[i].field;
 
         /* A mask that does not list its fields is trusted. */
         if (str_is_null(field) || leaks_covers(leaks, field, at)) {
@@ -170,6 +171,7 @@ static void leaks_add_json(struct leaks *leaks, struct leaks_place at,
             inner.path =
                 arena_printf(arena, "%s%s%.*s", at.path.ptr,
                              at.path.len > 0 ? "." : "", STR_ARG(name));
+            inner.field = hiding_enter(at.field, name, arena);
             leaks->room -= (int64_t)inner.path.len;
         }
         leaks_add_json(leaks, inner, scan, arena);
@@ -181,7 +183,7 @@ static void leaks_add_record(struct leaks *leaks,
                              const struct record *record)
 {
     struct decoder decoder = {.registry = leaks->feed->look->registry};
-    struct leaks_place at = {target, LEAKS_VALUE, STR_LIT("")};
+    struct leaks_place at = {target, LEAKS_VALUE, STR_LIT(""), STR_LIT("")};
     struct str value = decoder_read(&decoder, record->value, &leaks->scratch);
     struct record_header header;
     struct reader headers;
@@ -195,7 +197,7 @@ static void leaks_add_record(struct leaks *leaks,
         /* A mask refuses or withholds a value that it cannot search. */
         if (jsonscan_read(&check, &whole) && jsonscan_ends(&check)) {
             leaks_add_json(leaks, at, &scan, &leaks->scratch);
-        } else if (target == NULL || target->masks_count == 0) {
+        } else if (target == NULL || target->masks.count == 0) {
             leaks_add(leaks, at, value);
         }
     }
@@ -205,8 +207,10 @@ static void leaks_add_record(struct leaks *leaks,
     for (int32_t i = 0;
          i < record->headers_count && record_header_next(&headers, &header);
          i++) {
-        leaks_add(leaks, (struct leaks_place){target, LEAKS_HEADER, header.key},
-                  header.value);
+        leaks_add(
+            leaks,
+            (struct leaks_place){target, LEAKS_HEADER, header.key, STR_NULL},
+            header.value);
     }
     map_fini(&leaks->names);
     arena_reset(&leaks->scratch);
@@ -276,13 +280,13 @@ static struct str leaks_find(const struct leaks *leaks, struct str text,
 /* Whether the target has masks, or a reader whom the mask does not exempt. */
 static bool leaks_must_hide(struct leaks *leaks,
                             const struct dataflow_node *target,
-                            const struct dataflow_mask *mask)
+                            const struct hiding *mask)
 {
     const struct auth *auth = leaks->after->auth;
     struct policy_readers all = policy_views_readers(auth, NULL, &leaks->arena);
     struct access read = {ACL_READ, ACL_TOPIC, target->name};
     bool must =
-        target->masks_count > 0 || authorizer_mode(auth) != AUTH_MODE_ENFORCE;
+        target->masks.count > 0 || authorizer_mode(auth) != AUTH_MODE_ENFORCE;
 
     for (size_t i = 0; !must && i < all.count; i++) {
         const struct principal *reader = &all.items[i].principal;

@@ -13,6 +13,7 @@
 
 #include <stdio.h>
 
+struct look_plugin;
 struct plan_look;
 
 /* The way to the running broker, and through it to the others. */
@@ -39,6 +40,10 @@ struct plan_look {
     const struct plan_asker *asker;
     struct plan_running *running;
     int64_t broker_id; /* of the asked broker; -1: it is not in a cluster */
+    /* Gets each tried plugin, in place of warnings about its paths; or NULL. */
+    void (*watch_paths)(void *arg, const struct look_plugin *plugin,
+                        int32_t records);
+    void *watch_arg;
     struct arena arena;
 };
 

@@ -56,6 +56,7 @@ static inline int64_t plan_look_count_records(const struct look_topic *used)
 struct look_plugin {
     struct plugin_program *program;
     struct plugin *state; /* NULL: there is none, or it cannot be loaded */
+    const struct settings_plugin *declared; /* may be gone; see watch_paths */
     struct attachment_words words;
     const struct plan_look *look;
     struct asked asked; /* by all states of the program, also a processor's */
@@ -159,6 +160,9 @@ struct plan_spread plan_keys_spread(const struct plan_look *look,
 void plan_usage_each(struct plan_look *look, const struct map *topics,
                      void (*each)(void *arg, const struct look_topic *used),
                      void *arg);
+/* Runs only the trials of the items' plugins. */
+void plan_usage_try(struct plan_look *look, struct plan_item *items,
+                    size_t count, struct arena *arena);
 /* Sets item->topic.shares of a partitioner or a shadow, and adds warnings. */
 void plan_keys_try(const struct plan_look *look, const struct principal *caller,
                    const struct look_topic *used, size_t items,
@@ -288,6 +292,17 @@ void plan_processor_try(const struct plan_look *look,
                         const struct look_inputs *inputs, size_t items,
                         struct plan_item *item, struct arena *arena);
 
+/* plan_stored.c: a stored plugin as if it were declared, with all that its
+ * manifest says. False: it cannot be loaded here. topic: may be NULL. */
+bool plan_stored_load(const struct plan_look *look,
+                      const struct attachment *stored,
+                      const struct topic *topic, struct arena *arena,
+                      struct settings_plugin *out);
+/* Calls dataflow_note_keys() for each pipeline, as it is after the plan. */
+struct dataflow;
+void plan_stored_note_keys(const struct plan_look *look,
+                           const struct plan *plan, struct dataflow *after);
+
 /* plan_trial.c: sets item->topic.trials of the serializers of used->topic. So
  * many items share the limits of reading. */
 void plan_trial_run(const struct plan_look *look,
@@ -312,6 +327,12 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena);
 /* Whether the files of an open plugin have the text as a name or a string. */
 bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text);
+/* Whether the path is a text in the options of an open plugin. */
+bool plan_paths_is_option(const struct look_plugin *plugin, struct str path,
+                          struct arena *arena);
+/* Whether the plugin never found the path, and it may be shown. */
+bool plan_paths_is_missed(const struct look_plugin *plugin,
+                          const struct asked_path *at, struct arena *arena);
 /* Warns of the paths that an open plugin asked for, and never found in so many
  * records. The caller of the plan must have the right to read them. */
 void plan_paths_warn_of_plugin(const struct look_plugin *plugin,

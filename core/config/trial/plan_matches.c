@@ -147,6 +147,25 @@ static void matches_find_paths(struct matches_job *job,
     arena_reset(&arena);
 }
 
+/* Whether `where` and `select` give other records without legacy fields. */
+static bool matches_differs_as_legacy(struct render_filter filter,
+                                      const struct batch_header *header,
+                                      struct str batch, struct arena *arena)
+{
+    struct topic_view view = *filter.view;
+    struct render_filtered old;
+    struct render_filtered new;
+
+    filter.view = &view;
+    filter.own.members_count = 0; /* they may vary */
+    if (render_filter(&filter, batch, header, arena, &old) != ERR_NONE) {
+        return false;
+    }
+    topic_view_set_legacy_fields(&view, false);
+    return render_filter(&filter, batch, header, arena, &new) == ERR_NONE &&
+           old.end_offset == new.end_offset && !str_eq(old.batch, new.batch);
+}
+
 /* peek's each_batch */
 static bool matches_take_batch(void *arg, const struct batch_header *stored,
                                struct str payload)
@@ -175,6 +194,10 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
                              job->own.members[i].tally.failure);
         }
         matches_find_paths(job, &filter.source, &header, batch, filtered.batch);
+        job->out->differs_as_legacy |=
+            job->view.has_legacy_fields &&
+            job->sample.look->watch_paths != NULL &&
+            matches_differs_as_legacy(filter, &header, batch, &arena);
         if (filtered.halt != CHAIN_HALT_NONE) {
             job->sample.is_over = true;
             (void)why_set(&job->sample.why, ERR_INVALID,
@@ -208,6 +231,17 @@ static struct str matches_refusal(const struct principal *caller,
                : STR_NULL;
 }
 
+/* Whether the view has legacy fields after the plan. */
+static bool matches_has_legacy_fields(const struct plan_look *look,
+                                      const struct plan_item *item)
+{
+    const struct topic *now = topics_find(&look->state.topics, item->name);
+
+    return look->state.schema_version < FIELDS_LEVEL ||
+           (now != NULL && now->has_legacy_fields &&
+            str_eq(item->definition, item->definition_now));
+}
+
 void plan_matches_count(const struct plan_look *look,
                         const struct principal *caller,
                         const struct look_topic *used, size_t views,
@@ -219,6 +253,8 @@ void plan_matches_count(const struct plan_look *look,
                               .paths = plan_paths_of(look, item, arena),
                               .out = out};
 
+    topic_view_set_legacy_fields(&job.view,
+                                 matches_has_legacy_fields(look, item));
     job.view.stops_on_error = false; /* so that all failures are counted */
     out->unknown = matches_refusal(caller, look, item, arena);
     if (str_is_null(out->unknown) && job.sample.records > 0 &&

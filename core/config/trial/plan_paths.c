@@ -335,17 +335,29 @@ bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text)
     return false;
 }
 
-/* Whether the plugin's files or options spell out the path. Any other path may
- * be made from a record's data. Fields that options name are often optional, as
- * in a JSON Schema. */
-static bool paths_is_written(const struct look_plugin *plugin,
-                             const struct asked_path *at, struct arena *arena)
+bool plan_paths_is_option(const struct look_plugin *plugin, struct str path,
+                          struct arena *arena)
 {
-    const char *quoted = arena_printf(arena, "\"%s\"", at->path.ptr).ptr;
+    struct str list = JSON_PRINT(arena, JSON_TEXT("", path));
+    struct str quoted =
+        str_sub(list.ptr + strlen("{\"\":"), list.len - strlen("{\"\":}"));
 
-    return plugin->options.len > 0 && strstr(plugin->options.ptr, quoted)
-               ? !at->is_field
-               : plan_paths_is_in_source(plugin, at->path);
+    return plugin->options.len > 0 &&
+           memmem(plugin->options.ptr, plugin->options.len, quoted.ptr,
+                  quoted.len) != NULL;
+}
+
+/* A path that the plugin's files or options do not spell out may be made from a
+ * record's data. Fields that options name are often optional, as in a JSON
+ * Schema. */
+bool plan_paths_is_missed(const struct look_plugin *plugin,
+                          const struct asked_path *at, struct arena *arena)
+{
+    return !asked_is_found(&plugin->asked, at) && at->misses > 0 &&
+           !paths_is_planned(plugin->look, at->path, arena) &&
+           (plan_paths_is_option(plugin, at->path, arena)
+                ? !at->is_field
+                : plan_paths_is_in_source(plugin, at->path));
 }
 
 static const char *paths_find_remedy(const struct look_plugin *plugin,
@@ -366,6 +378,10 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                                int32_t records, struct plan_item *item,
                                struct arena *arena)
 {
+    if (plugin->look != NULL && plugin->look->watch_paths != NULL) {
+        plugin->look->watch_paths(plugin->look->watch_arg, plugin, records);
+        return;
+    }
     if (!str_is_null(plugin->asked.warning)) {
         plan_warn(arena, item, arena_str(arena, plugin->asked.warning));
     }
@@ -373,9 +389,7 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
         const struct asked_path *at = &plugin->asked.items[i];
         int32_t count = MIN(at->misses, records);
 
-        if (asked_is_found(&plugin->asked, at) || count == 0 ||
-            paths_is_planned(plugin->look, at->path, arena) ||
-            !paths_is_written(plugin, at, arena)) {
+        if (!plan_paths_is_missed(plugin, at, arena)) {
             continue;
         }
         plan_warn(

@@ -303,7 +303,7 @@ static void policy_warn_of_roles(struct policy_look *own,
         const struct auth_change *change = &policy->items[i].change;
         struct str topic = change->kind == AUTH_ADD_ROLE &&
                                    map_put(&roles, change->role, own) == NULL
-                               ? plan_find_unmasked(state, change->role, arena)
+                               ? plan_find_unmasked(state, change->role)
                                : STR_NULL;
 
         if (!str_is_null(topic)) {
@@ -329,7 +329,7 @@ static void policy_warn_of_superusers(struct policy_look *own,
     bool hides = false;
 
     for (size_t i = 0; i < before->flow.count; i++) {
-        hides |= before->flow.nodes[i]->masks_count > 0 ||
+        hides |= before->flow.nodes[i]->masks.count > 0 ||
                  before->flow.nodes[i]->resource == RESOURCE_VIEW;
     }
     for (int32_t i = 0; hides && i < auth_count(before->auth, AUTH_USERS);
@@ -351,16 +351,18 @@ static void policy_warn_of_superusers(struct policy_look *own,
 }
 
 static void policy_warn_of_exposure(struct policy_look *own,
-                                    const struct state *state)
+                                    const struct plan_look *look)
 {
+    const struct state *state = &look->state;
     struct plan *plan = own->plan;
     struct policy_loss rights = policy_loss_open(state->auth, &plan->policy);
     struct exposure_side before = {dataflow_of(state, NULL, 0), rights.before};
     struct exposure_side after = {dataflow_of(state, plan->items, plan->count),
                                   rights.after};
-    struct plan_warnings found =
-        exposure_compare(&before, &after, &plan->arena);
+    struct plan_warnings found;
 
+    plan_stored_note_keys(look, plan, &after.flow);
+    found = exposure_compare(&before, &after, &plan->arena);
     for (size_t i = 0; i < found.count; i++) {
         (void)policy_warn(own, found.texts[i]);
     }
@@ -383,7 +385,7 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan)
     policy_warn_of_views(&own, look);
     policy_warn_of_roles(&own, &look->state);
     if (plan_has_changes(plan)) {
-        policy_warn_of_exposure(&own, &look->state);
+        policy_warn_of_exposure(&own, look);
     }
 }
 

@@ -93,6 +93,7 @@ bool plan_sample_open(struct look_sample *sample,
     spec.pipeline = sample->pipeline;
     spec.has_legacy_fields |= sample->look->state.schema_version < FIELDS_LEVEL;
     out->look = sample->look;
+    out->declared = plugin;
     out->words = plugin->spec.words;
     out->options = arena_str(&out->asked.arena, plugin->spec.options);
     out->has_secrets =

@@ -620,6 +620,23 @@ static void usage_try(struct usage *usage, struct plan_item *items,
     policy_loss_close(&rights);
 }
 
+void plan_usage_try(struct plan_look *look, struct plan_item *items,
+                    size_t count, struct arena *arena)
+{
+    struct usage usage = {.look = look};
+
+    for (size_t i = 0; i < count; i++) {
+        usage_add_item(&usage, &items[i]);
+    }
+    if (map_count(&usage.topics) > 0) {
+        usage_ask_partitions(&usage);
+        usage_try(&usage, items, count, arena);
+    }
+    map_fini(&usage.topics);
+    map_fini(&usage.disks);
+    arena_reset(&usage.arena);
+}
+
 void plan_usage_each(struct plan_look *look, const struct map *topics,
                      void (*each)(void *arg, const struct look_topic *used),
                      void *arg)

@@ -333,6 +333,24 @@ static const struct avro_type *avro_step(struct avro_cursor *cursor,
     return str_is_null(found) ? NULL : type->item;
 }
 
+static bool avro_has_parts(const struct avro_type *type)
+{
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
+        if (avro_has_parts(type->members[i].type)) {
+            return true;
+        }
+    }
+    return type->kind == AVRO_RECORD || type->item != NULL;
+}
+
+/* Takes the name of a part of the type off the path. type: may be NULL. */
+static struct str avro_next_name(const struct avro_type *type, struct str *path)
+{
+    return type != NULL && type->kind == AVRO_MAP
+               ? format_path_next_key(path, !avro_has_parts(type->item))
+               : format_path_next(path);
+}
+
 const struct avro_type *avro_find(struct avro_cursor *cursor,
                                   const struct avro_type *type, struct str path)
 {
@@ -340,8 +358,8 @@ const struct avro_type *avro_find(struct avro_cursor *cursor,
         return NULL;
     }
     while (type != NULL && !str_is_null(path)) {
-        type = avro_step(cursor, avro_branch(cursor, type),
-                         format_path_next(&path));
+        type = avro_branch(cursor, type);
+        type = avro_step(cursor, type, avro_next_name(type, &path));
     }
     return type;
 }
@@ -408,7 +426,7 @@ static bool avro_has_path(struct avro_search *search,
         }
         return false;
     }
-    name = format_path_next(&path);
+    name = avro_next_name(type, &path);
     if (type->kind == AVRO_RECORD && avro_field(type, name) < type->count) {
         return avro_has_path(search, type->members[avro_field(type, name)].type,
                              path);

@@ -1,6 +1,8 @@
 /* format_core.c - paths, varints and floats for both readers. */
 #include "plugin/format/format_core.h"
 
+#include "base/jsonpath.h"
+
 struct str format_path_next(struct str *path)
 {
     const char *dot = memchr(path->ptr, '.', path->len);
@@ -13,6 +15,23 @@ struct str format_path_next(struct str *path)
     name.len = (size_t)(dot - name.ptr);
     *path = str_sub(dot + 1, path->len - name.len - 1);
     return name;
+}
+
+struct str format_path_next_key(struct str *path, bool is_last)
+{
+    struct str rest = *path;
+    struct jsonpath_step step = jsonpath_take(&rest);
+
+    if (!step.is_quoted || step.is_bracketed || step.name.len == 0 ||
+        memchr(step.name.ptr, '.', step.name.len) == NULL) {
+        if (!is_last) {
+            return format_path_next(path);
+        }
+        step.name = *path;
+        rest.len = 0;
+    }
+    *path = rest.len == 0 ? STR_NULL : rest;
+    return step.name;
 }
 
 enum err format_path_begin(struct str *path, struct why *why)

@@ -36,6 +36,9 @@ struct format_scalar {
 /* Takes the name before the first dot off a path. The path becomes null after
  * its last name. */
 struct str format_path_next(struct str *path);
+/* The same for the key of a map, which may have dots: in quotes, or if the
+ * map's values have no fields, so that the key is the last name. */
+struct str format_path_next_key(struct str *path, bool is_last);
 /* Checks that the path is not too long. An empty path becomes null.
  * Errors: ERR_INVALID. */
 MUST_USE enum err format_path_begin(struct str *path, struct why *why);

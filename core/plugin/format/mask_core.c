@@ -40,28 +40,6 @@ struct mask_place mask_step(const struct mask *mask, struct mask_place from,
     return to;
 }
 
-static bool mask_is_struct_field(struct str name)
-{
-    return str_eq(name, STR_LIT("fields")) || str_eq(name, STR_LIT("values")) ||
-           str_eq(name, STR_LIT("struct_value")) ||
-           str_eq(name, STR_LIT("list_value"));
-}
-
-bool mask_covers(struct str path, struct str place, bool has_struct)
-{
-    while (!str_is_null(path) && !str_is_null(place)) {
-        struct str name = format_path_next(&place);
-        struct str rest = path;
-
-        if (str_eq(format_path_next(&rest), name)) {
-            path = rest;
-        } else if (!has_struct || !mask_is_struct_field(name)) {
-            return false;
-        }
-    }
-    return str_is_null(path);
-}
-
 void mask_fail(struct mask *mask, const char *fault)
 {
     if (mask->fault == NULL) {

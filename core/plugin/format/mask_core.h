@@ -47,10 +47,6 @@ struct mask {
 struct mask_place mask_step(const struct mask *mask, struct mask_place from,
                             struct str name);
 
-/* Whether a mask's path hides the place, which is a path in the decoded JSON.
- * has_struct: that JSON has "meta.fields.email" for "meta.email". */
-bool mask_covers(struct str path, struct str place, bool has_struct);
-
 /* Keeps the first fault. */
 void mask_fail(struct mask *mask, const char *fault);
 /* Fails unless so many more bytes fit. False also after an earlier fault. */

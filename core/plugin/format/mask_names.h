@@ -24,7 +24,7 @@ struct mask_names {
     const struct str *paths; /* the rule's own path, then other spellings */
     size_t count;
     bool is_field;   /* the schema declares a field at the end of the path */
-    bool has_struct; /* on the path: see mask_covers() */
+    bool has_struct; /* on the path: see hiding_covers() */
     bool is_unknown; /* no version of the schema's subjects can have the path */
     struct str zero; /* that such a field becomes, for people; null: none */
 };

@@ -255,6 +255,13 @@ static enum err protobuf_unknown_name(const struct protobuf_type *type,
                    STR_ARG(type->name), STR_ARG(name));
 }
 
+static struct str protobuf_next_key(const struct protobuf_field *map,
+                                    struct str *path)
+{
+    return format_path_next_key(path,
+                                map->type->fields[1].kind != PROTOBUF_MESSAGE);
+}
+
 enum err protobuf_check_path(const struct protobuf_type *type, struct str path,
                              bool *is_scalar, struct why *why)
 {
@@ -279,7 +286,7 @@ enum err protobuf_check_path(const struct protobuf_type *type, struct str path,
                              STR_ARG(name));
         }
         if (protobuf_is_map(field) && !str_is_null(path)) {
-            format_path_next(&path);
+            (void)protobuf_next_key(field, &path);
             field = &field->type->fields[1];
         } else if (field->is_repeated && !str_is_null(path) &&
                    !format_path_index(format_path_next(&path), &index)) {
@@ -473,9 +480,9 @@ static enum err protobuf_step(const struct protobuf_reader *reader,
         at->field = field;
         return ERR_NONE;
     }
-    name = format_path_next(path);
-    return protobuf_is_map(field) ? protobuf_find_key(&walk, name, at)
-                                  : protobuf_find_item(&walk, name, at);
+    return protobuf_is_map(field)
+               ? protobuf_find_key(&walk, protobuf_next_key(field, path), at)
+               : protobuf_find_item(&walk, format_path_next(path), at);
 }
 
 /* Takes one message index for the type, and one for each type around it, off

@@ -3,7 +3,7 @@
 
 #include "base/jsonscan.h"
 #include "base/registry.h"
-#include "plugin/host/traits_core.h"
+#include "plugin/host/hiding_core.h"
 #include "wire/writer.h"
 
 const char *const replay_verdict_names[REPLAY_VERDICTS] = {"plain", "stored",
@@ -78,60 +78,40 @@ static bool replay_has_options(struct str options, struct str others)
     return true;
 }
 
-/* Whether an option of the serializer lists the field, or a parent of it. */
-static bool replay_lists(const struct attachment *a,
-                         const struct traits *traits, struct str field)
+/* Adds the fields that it hides. False: it may hide others too. */
+static bool replay_add_fields(struct hidings *list, const struct attachment *a,
+                              const struct plugin_sources *sources,
+                              struct arena *arena)
 {
-    for (int32_t i = 0; traits->lists_all && i < traits->options_count; i++) {
-        struct jsonscan_value list =
-            jsonscan_get(a->options, traits->options[i]);
-        struct jsonscan scan = replay_scan(list.text);
-        struct jsonscan_value path;
+    struct traits traits = traits_of_stored(a, sources);
+    struct attachment_spec spec = attachment_spec_of(a);
 
-        while (list.kind == JSONSCAN_ARRAY &&
-               jsonscan_next(&scan, NULL, &path)) {
-            size_t len = path.text.len;
-            bool is_below = len < field.len && field.ptr[len] == '.';
-
-            if (str_eq(path.text, is_below ? str_sub(field.ptr, len) : field)) {
-                return true;
-            }
-        }
-    }
-    return false;
+    hiding_add(list, &spec, &traits, arena);
+    return traits.lists_all;
 }
 
 static bool replay_covers_fields(const struct lineup *serializers,
                                  const struct attachment *mask,
                                  const struct plugin_sources *sources)
 {
-    struct traits theirs[LINEUP_SERIALIZERS_MAX] = {0};
-    struct traits own = traits_of_stored(mask, sources);
-    bool is_covered = own.lists_all;
+    struct arena arena = {0};
+    struct hidings theirs = {0};
+    struct hidings own = {0};
+    bool is_covered = replay_add_fields(&own, mask, sources, &arena);
 
     for (int32_t s = 0; s < lineup_count(serializers); s++) {
-        if (replay_is_strict(&serializers->items[s], mask)) {
-            theirs[s] = traits_of_stored(&serializers->items[s], sources);
-        }
-    }
-    for (int32_t i = 0; is_covered && i < own.options_count; i++) {
-        struct jsonscan_value list =
-            jsonscan_get(mask->options, own.options[i]);
-        struct jsonscan scan = replay_scan(list.text);
-        struct jsonscan_value field;
+        size_t before = theirs.count;
 
-        if (str_is_null(list.text) || str_eq(list.text, STR_LIT("{}"))) {
-            continue;
-        }
-        is_covered = list.kind == JSONSCAN_ARRAY;
-        while (is_covered && jsonscan_next(&scan, NULL, &field)) {
-            is_covered = false;
-            for (int32_t s = 0; s < lineup_count(serializers); s++) {
-                is_covered |= replay_lists(&serializers->items[s], &theirs[s],
-                                           field.text);
-            }
+        if (replay_is_strict(&serializers->items[s], mask) &&
+            !replay_add_fields(&theirs, &serializers->items[s], sources,
+                               &arena)) {
+            theirs.count = before;
         }
     }
+    for (size_t i = 0; is_covered && i < own.count; i++) {
+        is_covered = hiding_lists(&theirs, own.items[i].field);
+    }
+    arena_reset(&arena);
     return is_covered;
 }
 
@@ -156,25 +136,22 @@ struct str replay_list_fields(const struct lineup *serializers,
                               const struct plugin_sources *sources,
                               struct arena *arena)
 {
+    struct hidings all = {0};
     struct writer out;
 
-    writer_init(&out, arena, 1);
     for (int32_t s = 0; s < lineup_count(serializers); s++) {
-        const struct attachment *mask = &serializers->items[s];
-        struct traits own = traits_of_stored(mask, sources);
+        if (serializers->items[s].mode == ATTACHMENT_LIVE) {
+            (void)replay_add_fields(&all, &serializers->items[s], sources,
+                                    arena);
+        }
+    }
+    writer_init(&out, arena, 1);
+    for (size_t i = 0; i < all.count; i++) {
+        struct str field = all.items[i].field;
 
-        for (int32_t i = 0; i < own.options_count; i++) {
-            struct jsonscan_value list =
-                jsonscan_get(mask->options, own.options[i]);
-            struct jsonscan scan = replay_scan(list.text);
-            struct jsonscan_value path;
-
-            while (mask->mode == ATTACHMENT_LIVE &&
-                   list.kind == JSONSCAN_ARRAY &&
-                   jsonscan_next(&scan, NULL, &path)) {
-                writer_raw(&out, ",", writer_total(&out) > 0 ? 1 : 0);
-                writer_raw(&out, path.text.ptr, path.text.len);
-            }
+        if (field.len > 0) {
+            writer_raw(&out, ",", writer_total(&out) > 0 ? 1 : 0);
+            writer_raw(&out, field.ptr, field.len);
         }
     }
     return writer_output(&out);

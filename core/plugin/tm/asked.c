@@ -2,12 +2,15 @@
 #include "plugin/tm/asked.h"
 
 #include "base/array.h"
-#include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm.h"
 #include "plugin/tm/tm_shared.h"
 
-enum { ASKED_PATHS_MAX = 256, ASKED_NAMES_MAX = 65536 };
+enum {
+    ASKED_PATHS_MAX = 256,
+    ASKED_PATH_BYTES_MAX = 256,
+    ASKED_NAMES_MAX = 65536,
+};
 
 void asked_fini(struct asked *asked)
 {
@@ -33,7 +36,7 @@ static struct asked_path *asked_find_or_add(struct asked *asked,
             return &asked->items[i];
         }
     }
-    if (path.len == 0 || path.len > JSON_PATH_BYTES_MAX ||
+    if (path.len == 0 || path.len > ASKED_PATH_BYTES_MAX ||
         asked->count == ASKED_PATHS_MAX) {
         return NULL;
     }
@@ -83,7 +86,7 @@ static void asked_watch(lua_State *lua, struct asked *asked)
     lua_pop(lua, 1);
     for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1)) {
         if (lua_type(lua, -2) == LUA_TSTRING &&
-            lua_rawlen(lua, -2) <= JSON_PATH_BYTES_MAX &&
+            lua_rawlen(lua, -2) <= ASKED_PATH_BYTES_MAX &&
             map_count(&asked->names) < ASKED_NAMES_MAX) {
             (void)map_put(&asked->names, tm_check_str(lua, -2), asked);
         }
@@ -140,6 +143,13 @@ void asked_push_function(lua_State *lua, const struct tm_function *function)
         lua_pushinteger(lua, place);
         lua_pushcclosure(lua, asked_call, 2);
     }
+}
+
+struct asked *asked_of_legacy(lua_State *lua)
+{
+    const struct tm_host *host = tm_host_of(lua);
+
+    return host->has_legacy_fields ? host->shared->asked : NULL;
 }
 
 void asked_note_fault(lua_State *lua)

@@ -26,8 +26,9 @@ struct asked {
     /* The first error that Lua's interpreter raised, such as "attempt to index
      * a nil value". Those name variables and types, but quote no value. */
     struct str fault;
-    struct str warning; /* the first of tm_schema_warn() */
-    struct map names;   /* of the fields of all those tables */
+    struct str warning;    /* the first of tm_schema_warn() */
+    bool misses_as_legacy; /* without legacy fields, it would have found more */
+    struct map names;      /* of the fields of all those tables */
     struct arena arena;
 };
 
@@ -38,6 +39,8 @@ bool asked_is_found(const struct asked *asked, const struct asked_path *path);
 /* Pushes a function of tm, or a method of records. MAY_LJMP. */
 void asked_push_function(struct lua_State *lua,
                          const struct tm_function *function);
+/* The counts of a watched plugin with legacy fields; otherwise NULL. */
+struct asked *asked_of_legacy(struct lua_State *lua);
 /* For a message handler, with the error at the top of the stack. */
 void asked_note_fault(struct lua_State *lua);
 

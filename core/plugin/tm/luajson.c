@@ -4,7 +4,7 @@
 #include "base/decimal.h"
 #include "base/jsonscan.h"
 #include "plugin/lua/vm.h"
-#include "plugin/tm/json_path.h"
+#include "plugin/tm/asked.h"
 #include <lauxlib.h>
 
 struct luajson_decoder {
@@ -324,30 +324,54 @@ static int luajson_push_failed(lua_State *lua)
     return 2;
 }
 
-bool luajson_find(lua_State *lua, struct str text, struct str path,
-                  struct jsonscan_value *out, bool *failed)
+/* Logs that a path with a root has a wildcard or a filter. */
+static void luajson_check_steps(lua_State *lua, struct str path)
 {
-    char room[JSON_PATH_BYTES_MAX];
-    struct str plain;
+    for (struct str rest = jsonpath_steps(path); rest.len > 0;) {
+        struct jsonpath_step step = jsonpath_take(&rest);
 
-    if (jsonscan_find(text, path, out, failed)) {
+        if (str_is_null(step.name) ||
+            (!step.is_quoted && str_eq(step.name, STR_LIT("*")))) {
+            luaL_where(lua, 1);
+            tm_log_pitfall(lua,
+                           "%sthe path \"%.*s\" finds nothing: wildcards and "
+                           "filters are not supported; write a path such as "
+                           "\"items.0.id\"",
+                           lua_tostring(lua, -1), STR_ARG(path));
+            lua_pop(lua, 1);
+            return;
+        }
+    }
+}
+
+bool luajson_find(lua_State *lua, struct str text, struct str path,
+                  struct jsonpath_search *out)
+{
+    *out = (struct jsonpath_search){.is_exact =
+                                        tm_host_of(lua)->has_legacy_fields};
+    if (jsonpath_find(out, text, path)) {
         return true;
     }
-    plain = json_path_plain(lua, text, path, room);
-    return plain.ptr != path.ptr && jsonscan_find(text, plain, out, failed);
+    if (asked_of_legacy(lua) != NULL &&
+        jsonpath_find(&(struct jsonpath_search){0}, text, path)) {
+        asked_of_legacy(lua)->misses_as_legacy = true;
+    }
+    if (jsonpath_has_root_in(text, path)) {
+        luajson_check_steps(lua, path);
+    }
+    return false;
 }
 
 int luajson_push_at(lua_State *lua, struct str text, struct str path,
                     bool is_big_text)
 {
-    struct jsonscan_value value;
-    bool failed = false;
+    struct jsonpath_search found = {0};
 
-    if (!str_is_null(text) && luajson_find(lua, text, path, &value, &failed)) {
-        luajson_push_root(lua, &value, NULL, is_big_text);
+    if (!str_is_null(text) && luajson_find(lua, text, path, &found)) {
+        luajson_push_root(lua, &found.value, NULL, is_big_text);
         return 1;
     }
-    if (failed) {
+    if (found.failed) {
         return luajson_push_failed(lua);
     }
     lua_pushnil(lua);

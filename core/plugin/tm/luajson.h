@@ -8,6 +8,7 @@
 #ifndef TM_LUAJSON_H
 #define TM_LUAJSON_H
 
+#include "base/jsonpath.h"
 #include "base/jsonscan.h"
 #include "plugin/tm/spelling.h"
 
@@ -36,10 +37,10 @@ bool luajson_is_hidden_mark(lua_State *lua, int index);
 /* Pushes a JSON string without its escapes. MAY_LJMP. */
 void luajson_push_text(lua_State *lua, const struct jsonscan_value *value);
 
-/* Like jsonscan_find(), but also for JSONPath. A member whose name only looks
- * like JSONPath comes first. MAY_LJMP. */
+/* jsonpath_find() for this plugin. It logs a path that can find nothing.
+ * MAY_LJMP. */
 bool luajson_find(lua_State *lua, struct str text, struct str path,
-                  struct jsonscan_value *out, bool *failed);
+                  struct jsonpath_search *out);
 /* Pushes the value at the path ("a.b.0" or "$.a.b[0]"), or nil where there is
  * none; or nil and a text where it is not JSON. Gives how many were pushed.
  * text: null is accepted, and has no value. is_big_text: a whole number that

@@ -135,18 +135,17 @@ void origins_keep(lua_State *lua, const struct json_origins *origins,
                   struct str json, struct str path)
 {
     struct origins_walk walk = {.origins = origins, .json = json.ptr};
-    struct jsonscan_value value;
-    bool failed;
+    struct jsonpath_search found;
 
     if (origins->count == 0 ||
         !(lua_istable(lua, -1) || lua_islightuserdata(lua, -1)) ||
-        !luajson_find(lua, json, path, &value, &failed)) {
+        !luajson_find(lua, json, path, &found)) {
         return;
     }
     if (lua_istable(lua, -1)) {
-        origins_keep_table(lua, &walk, &value);
+        origins_keep_table(lua, &walk, &found.value);
     } else {
-        origins_push_number(lua, origins_take(&walk, &value));
+        origins_push_number(lua, origins_take(&walk, &found.value));
         lua_pop(lua, 1);
     }
 }

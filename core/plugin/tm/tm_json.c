@@ -9,7 +9,6 @@
 #include "base/registry.h"
 #include "base/text.h"
 #include "plugin/lua/vm.h"
-#include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
@@ -143,33 +142,66 @@ static struct str tm_json_parent(struct str path, struct str *name)
     return str_sub(path.ptr, at == 0 ? 0 : at - 1);
 }
 
-/* The plain form of a path to edit in the text at the top. Without a root,
- * "a[0]" stays a name: it may be that of a new member. MAY_LJMP. */
-static struct str tm_json_plain(lua_State *lua, struct str path, char *room)
+/* The same for a path with a root. The name is null if it is malformed. */
+static struct str tm_json_rooted_parent(struct str path, struct str *name)
 {
-    struct str text = tm_check_str(lua, -1);
+    struct str rest = jsonpath_steps(path);
+    size_t bytes;
 
-    return path.len > 1 && json_path_has_root(text, path)
-               ? json_path_plain(lua, text, path, room)
-               : path;
+    do {
+        bytes = path.len - rest.len;
+        *name = jsonpath_take(&rest).name;
+    } while (rest.len > 0 && !str_is_null(*name));
+    return str_sub(path.ptr, bytes - (path.ptr[bytes - 1] == '.'));
 }
 
-/* Finds the table that has, or could have, the last name of the path. False:
- * there is none. MAY_LJMP. */
-static bool tm_json_find_parent(lua_State *lua, struct str path,
-                                struct jsonscan_value *out, struct str *name)
+/* Searches the text at the top. is_literal: brackets are parts of names. */
+static bool tm_json_find(lua_State *lua, struct str path, bool is_literal,
+                         struct jsonpath_search *out)
 {
     struct str text = tm_check_str(lua, -1);
-    struct str parent = tm_json_parent(path, name);
-    bool failed;
 
-    /* jsonscan_find() takes a path without a name for the whole text. */
-    if (name->len == 0 || path.ptr[0] == '.') {
+    return is_literal ? jsonscan_find(text, path, &out->value, &out->failed)
+                      : luajson_find(lua, text, path, out);
+}
+
+/* The place of a field in the text that is edited. */
+struct tm_json_place {
+    struct jsonscan_value in;    /* the object or array */
+    struct jsonscan_value value; /* its text is null if the field is missing */
+    struct str name;             /* for a missing field */
+};
+
+/* Finds the field, or the place that it would have, in the text at the top.
+ * Without a root, "a[0]" stays a name: it may be that of a new member. False:
+ * there is no such place. MAY_LJMP. */
+static bool tm_json_find_place(lua_State *lua, struct str path,
+                               struct tm_json_place *out)
+{
+    struct str text = tm_check_str(lua, -1);
+    bool has_root = path.len > 1 && jsonpath_has_root_in(text, path);
+    bool is_literal = !has_root && memchr(path.ptr, '[', path.len) != NULL;
+    struct str parent = has_root ? tm_json_rooted_parent(path, &out->name)
+                                 : tm_json_parent(path, &out->name);
+    struct jsonpath_search found = {0};
+    bool is_found;
+
+    /* A search takes a path without a name for the whole text. */
+    if (!has_root && (out->name.len == 0 || path.ptr[0] == '.')) {
         luaL_error(lua, "a path neither begins nor ends with a dot, and is not "
                         "empty");
     }
-    return jsonscan_find(text, parent, out, &failed) &&
-           (out->kind == JSONSCAN_OBJECT || out->kind == JSONSCAN_ARRAY);
+    is_found = tm_json_find(lua, path, is_literal, &found);
+    out->value = is_found ? found.value : (struct jsonscan_value){0};
+    if (is_found && found.parent != NULL) {
+        struct jsonscan scan = {.at = found.parent, .end = text.ptr + text.len};
+
+        return jsonscan_read(&scan, &out->in);
+    }
+    is_found = tm_json_find(lua, parent, is_literal, &found);
+    out->in = found.value;
+    return is_found && !str_is_null(out->name) &&
+           (out->in.kind == JSONSCAN_OBJECT || out->in.kind == JSONSCAN_ARRAY);
 }
 
 /* Where the member with this value begins: at its name, if it has one. */
@@ -205,23 +237,16 @@ static const char *tm_json_skip(const char *at)
 /* Takes the member out of the text at the top, with one comma beside it. */
 static void tm_json_remove(lua_State *lua, struct str path)
 {
-    struct jsonscan_value in;
-    struct jsonscan_value value;
-    struct str name;
+    struct tm_json_place at;
     const char *begin;
     const char *end;
     const char *next;
-    char room[JSON_PATH_BYTES_MAX];
-    bool failed;
 
-    path = tm_json_plain(lua, path, room);
-    if (!tm_json_find_parent(lua, path, &in, &name) ||
-        !jsonscan_find(in.text, name, &value, &failed)) {
+    if (!tm_json_find_place(lua, path, &at) || str_is_null(at.value.text)) {
         return;
     }
-    must(value.text.ptr != NULL);
-    begin = tm_json_member(&in, &value);
-    end = tm_json_whole(&value).ptr + tm_json_whole(&value).len;
+    begin = tm_json_member(&at.in, &at.value);
+    end = tm_json_whole(&at.value).ptr + tm_json_whole(&at.value).len;
     next = tm_json_skip(end);
     if (*next == ',') {
         end = tm_json_skip(next + 1);
@@ -237,31 +262,27 @@ static void tm_json_remove(lua_State *lua, struct str path)
 /* Sets the value, which is JSON, in the text at the top. */
 static void tm_json_set(lua_State *lua, struct str path, struct str json)
 {
-    struct jsonscan_value in;
-    struct jsonscan_value value;
-    struct str name;
+    struct tm_json_place at;
     const char *end;
-    char room[JSON_PATH_BYTES_MAX];
-    bool failed;
 
-    path = tm_json_plain(lua, path, room);
-    if (!tm_json_find_parent(lua, path, &in, &name)) {
+    if (!tm_json_find_place(lua, path, &at)) {
         luaL_error(lua, "there is no object for \"%s\"", path.ptr);
-    }
-    if (jsonscan_find(in.text, name, &value, &failed)) {
-        tm_json_splice(lua, tm_json_whole(&value), json);
         return;
     }
-    if (in.kind == JSONSCAN_ARRAY) {
+    if (!str_is_null(at.value.text)) {
+        tm_json_splice(lua, tm_json_whole(&at.value), json);
+        return;
+    }
+    if (at.in.kind == JSONSCAN_ARRAY) {
         luaL_error(lua, "the array has no element for \"%s\"", path.ptr);
     }
-    end = in.text.ptr + in.text.len - 1;
+    end = at.in.text.ptr + at.in.text.len - 1;
     while (tm_json_is_blank(end[-1])) {
         end--;
     }
     tm_out_begin(lua);
     tm_out_add(lua, end[-1] == '{' ? STR_LIT("") : STR_LIT(","));
-    luajson_encode_text(lua, name);
+    luajson_encode_text(lua, at.name);
     tm_out_add(lua, STR_LIT(":"));
     tm_out_add(lua, json);
     tm_out_push(lua);

@@ -6,10 +6,10 @@
  * value: empty, or ending in a dot. */
 #include "plugin/tm/tm_json.h"
 
+#include "base/jsonpath.h"
 #include "base/registry.h"
 #include "metadata/model/registry_core.h"
 #include "plugin/lua/vm.h"
-#include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
 #include <lauxlib.h>
 
@@ -118,7 +118,7 @@ static void rewrite_check_rules(lua_State *lua, struct str json)
     lua_pushnil(lua);
     for (int i = 0; i < RULES_MAX && lua_next(lua, 2) != 0; i++) {
         if (lua_type(lua, -2) == LUA_TSTRING && lua_rawlen(lua, -2) > 1 &&
-            json_path_has_root(json, tm_check_str(lua, -2))) {
+            jsonpath_has_root_in(json, tm_check_str(lua, -2))) {
             luaL_where(lua, 1);
             tm_log_pitfall(lua,
                            "%sthe rule \"%s\" of tm.json.rewrite changes "

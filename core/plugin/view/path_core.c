@@ -1,6 +1,7 @@
 /* path_core.c - see path_core.h. */
 #include "plugin/view/path_core.h"
 
+#include "base/jsonpath.h"
 #include "base/must.h"
 #include "base/registry.h"
 #include "base/text.h"
@@ -15,6 +16,24 @@ static struct str path_take_name(struct str *rest)
 
     *rest = dot == NULL ? STR_NULL : str_sub(dot + 1, all.len - bytes - 1);
     return str_sub(all.ptr, bytes);
+}
+
+static bool path_has_dot(struct str name)
+{
+    return name.len > 0 && memchr(name.ptr, '.', name.len) != NULL;
+}
+
+/* The same, but a name with dots may be in double quotes. */
+static struct str path_take_step(struct str *rest)
+{
+    struct str behind = *rest;
+    struct jsonpath_step step = jsonpath_take(&behind);
+
+    if (rest->ptr[0] != '"' || !path_has_dot(step.name)) {
+        return path_take_name(rest);
+    }
+    *rest = behind.len == 0 ? STR_NULL : behind;
+    return step.name;
 }
 
 enum err path_check(struct str path, struct why *why)
@@ -67,6 +86,7 @@ static struct path_node *path_add_child(struct path_node *node, struct str name,
     struct path_node *child = ARENA_NEW(arena, struct path_node);
 
     child->name = name;
+    child->has_dot = path_has_dot(name);
     child->index = path_index_of(name);
     child->next = node->children;
     child->place = child->next == NULL ? 0 : child->next->place + 1;
@@ -83,7 +103,7 @@ struct path_node *path_add(struct path_node *root, struct str path,
     struct path_node *node = root;
 
     while (!str_is_null(path)) {
-        struct str name = path_take_name(&path);
+        struct str name = path_take_step(&path);
         struct path_node *child = path_find_name(node, name);
 
         node = child != NULL ? child : path_add_child(node, name, arena);
@@ -100,26 +120,56 @@ struct jsonscan path_scan(struct str value)
                              .failed = !text_is_utf8(json)};
 }
 
-/* A name that does not fit is cut to a length that no child has. */
-static const struct path_node *path_find_escaped(const struct path_node *node,
-                                                 struct str escaped)
+/* The node that a name with dots leads to, over several levels; NULL: none. */
+static const struct path_node *path_find_dotted(const struct path_node *node,
+                                                struct str name)
 {
-    char room[PATH_BYTES_MAX + JSONSCAN_CHARACTER_BYTES];
-    size_t bytes = jsonscan_unescape_start(&escaped, room, sizeof(room));
-
-    return path_find_name(node, str_sub(room, bytes));
+    while (node != NULL && !str_is_null(name)) {
+        node = path_find_name(node, path_take_name(&name));
+    }
+    return node;
 }
 
-/* The child for the current member; NULL: none. */
+static const struct path_node *path_find_member(const struct path_node *node,
+                                                struct path_level *level,
+                                                struct str name)
+{
+    bool may_span = false;
+
+    for (const struct path_node *child = node->children; child != NULL;
+         child = child->next) {
+        if (name.len > child->name.len) {
+            may_span |= name.ptr[child->name.len] == '.';
+        } else if (str_eq(child->name, name)) {
+            level->is_dotted = child->has_dot;
+            return child;
+        }
+    }
+    level->is_dotted = true;
+    return may_span ? path_find_dotted(node, name) : NULL;
+}
+
+/* A name that does not fit is cut to a length that no path has. */
+static const struct path_node *path_find_escaped(const struct path_node *node,
+                                                 struct path_level *level)
+{
+    char room[PATH_BYTES_MAX + JSONSCAN_CHARACTER_BYTES];
+    struct str escaped = level->name.text;
+    size_t bytes = jsonscan_unescape_start(&escaped, room, sizeof(room));
+
+    return path_find_member(node, level, str_sub(room, bytes));
+}
+
+/* The node for the current member; NULL: none. */
 static const struct path_node *path_find(const struct path_node *node,
-                                         const struct path_level *level)
+                                         struct path_level *level)
 {
     const struct path_node *child = node->children;
 
     if (level->json.is_object) {
         return level->name.is_escaped
-                   ? path_find_escaped(node, level->name.text)
-                   : path_find_name(node, level->name.text);
+                   ? path_find_escaped(node, level)
+                   : path_find_member(node, level, level->name.text);
     }
     while (child != NULL && child->index != (int64_t)level->json.count - 1) {
         child = child->next;
@@ -137,6 +187,8 @@ const struct path_node *path_next(struct jsonscan *scan,
 
         if (child == NULL) {
             (void)jsonscan_read(scan, &other);
+        } else if (level->is_dotted) {
+            return child;
         } else if ((level->seen[child->place / 64] >> child->place % 64) & 1) {
             level->repeated = child;
             scan->failed = true;

@@ -1,7 +1,7 @@
 /* path_core.h - a set of JSON paths as a tree, and a walk along it.
  *
- * A path is names and array indexes with dots between them, as in plugins:
- * "items.0.sku". Pure; a finished tree may be shared by all threads. */
+ * Paths mean the same as in base/jsonpath.h, but one walk follows all of them.
+ * Pure; a finished tree may be shared by all threads. */
 #ifndef VIEW_PATH_CORE_H
 #define VIEW_PATH_CORE_H
 
@@ -21,6 +21,7 @@ struct path_node {
     struct path_node *children; /* the first; NULL: none */
     struct path_node *next;
     uint32_t place;   /* among its siblings */
+    bool has_dot;     /* in its name, which was in quotes */
     bool has_names;   /* a child is not an index */
     bool has_indexes; /* a child is an index */
     const void *end;  /* the caller's, for a path that ends here; NULL: none */
@@ -31,6 +32,7 @@ struct path_node {
 struct path_level {
     struct jsonscan_level json;
     struct jsonscan_value name; /* of the current member, as written */
+    bool is_dotted; /* that name has a dot, and is not checked for repeats */
     /* A child that the object has twice; NULL: none. */
     const struct path_node *repeated;
     uint64_t seen[PATH_COUNT_MAX / 64]; /* private */
@@ -46,9 +48,9 @@ struct path_node *path_add(struct path_node *root, struct str path,
 /* Starts a scan of a record's value, behind a schema registry's prefix and a
  * byte-order mark. The scan has failed if the rest is not UTF-8. */
 struct jsonscan path_scan(struct str value);
-/* Moves to the next member that is a child of the node, and checks those that
- * it passes. The caller must read or enter its value. Returns NULL behind the
- * closing bracket, and if the scan fails. A repeated child fails it too,
+/* Moves to the next member that is on a path from the node, and checks those
+ * that it passes. The caller must read or enter its value. Returns NULL behind
+ * the closing bracket, and if the scan fails. A repeated child fails it too,
  * because JSON readers disagree about which value counts. */
 const struct path_node *path_next(struct jsonscan *scan,
                                   const struct path_node *node,

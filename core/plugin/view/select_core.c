@@ -12,7 +12,8 @@ struct select_walk {
     struct jsonscan scan;
     struct writer out;
     const struct path_node *repeated; /* why the scan failed; NULL: not this */
-    bool is_mixed;                    /* an array has both indexes and names */
+    bool has_legacy_fields;
+    bool is_mixed; /* an array has both indexes and names */
 };
 
 static int select_order(const void *a, const void *b)
@@ -84,6 +85,10 @@ static void select_members(struct select_walk *walk,
     while ((child = path_next(&walk->scan, node, level)) != NULL) {
         size_t before = writer_total(&walk->out);
 
+        if (level->is_dotted && walk->has_legacy_fields) {
+            (void)jsonscan_read(&walk->scan, &(struct jsonscan_value){0});
+            continue;
+        }
         select_copy(walk, &level->name);
         writer_u8(&walk->out, ':');
         if (select_visit(walk, child)) {
@@ -187,7 +192,7 @@ static enum err select_explain(const struct select_walk *walk, struct why *why)
 enum err select_apply(const struct select *select, struct str value,
                       struct arena *arena, struct str *out, struct why *why)
 {
-    struct select_walk walk = {0};
+    struct select_walk walk = {.has_legacy_fields = select->has_legacy_fields};
     struct jsonscan_level top;
     struct jsonscan peek;
 

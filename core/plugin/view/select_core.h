@@ -11,7 +11,8 @@
 struct select {
     const struct str *paths; /* sorted; none lies inside another */
     size_t count;
-    struct path_node tree; /* private */
+    struct path_node tree;  /* private */
+    bool has_legacy_fields; /* it finds no names with dots */
 };
 
 /* paths: checked, at most PATH_COUNT_MAX. Their texts are borrowed for as long

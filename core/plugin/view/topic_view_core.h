@@ -19,6 +19,14 @@ struct topic_view {
     bool has_legacy_fields; /* see FIELDS_LEVEL; not a part of its definition */
 };
 
+static inline void topic_view_set_legacy_fields(struct topic_view *view,
+                                                bool has)
+{
+    view->has_legacy_fields = has;
+    view->where.has_legacy_fields = has;
+    view->select.has_legacy_fields = has;
+}
+
 /* Whether the record passes `where` and `tombstones`. */
 bool topic_view_shows(const struct topic_view *view,
                       const struct record *record,

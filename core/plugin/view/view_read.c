@@ -108,7 +108,7 @@ const struct topic_view *view_read_topic(const struct topic *topic)
     view = &ARENA_NEW(&parsed->arena, struct view_kept)->view;
     if (view_read(topic->view_definition, &parsed->arena, view, NULL) ==
         ERR_NONE) {
-        view->has_legacy_fields = topic->has_legacy_fields;
+        topic_view_set_legacy_fields(view, topic->has_legacy_fields);
         parsed->view = view;
     }
     if (atomic_compare_exchange_strong(&shared->parsed, &first, parsed)) {

@@ -1,9 +1,12 @@
 /* where_core.c - see where_core.h.
  *
  * One pass over the value tests all JSON fields. It stops at the first test
- * that fails; a match needs the whole text to be JSON. */
+ * that fails; a match needs the whole text to be JSON. If the pass meets a name
+ * with a dot, a path may have several readings, and each gets its own search.
+ */
 #include "plugin/view/where_core.h"
 
+#include "base/jsonpath.h"
 #include "base/must.h"
 #include "plugin/format/json_decimals.h"
 #include <stdio.h>
@@ -13,6 +16,7 @@ struct where_link {
     const struct condition *condition;
     struct condition for_decimals;
     const struct where_link *next;
+    const struct where_link *next_of_all;
 };
 
 struct where_walk {
@@ -20,6 +24,8 @@ struct where_walk {
     const struct condition_reader *reader;
     const struct json_decimals *decimals;
     size_t passed_count;
+    bool saw_dot;
+    bool saw_misfit; /* an array or a text, where a path expects an object */
 };
 
 static struct condition where_for_decimals(const struct condition *c,
@@ -56,9 +62,10 @@ struct where where_compile(const struct condition *conditions, size_t count,
             struct path_node *node = path_add(&where.paths, c->name, arena);
             struct where_link *link = ARENA_NEW(arena, struct where_link);
 
-            *link =
-                (struct where_link){c, where_for_decimals(c, arena), node->end};
-            node->end = link;
+            *link = (struct where_link){c, where_for_decimals(c, arena),
+                                        node->end, where.links};
+            node->end = where.links = link;
+            where.has_quotes |= memchr(c->name.ptr, '"', c->name.len) != NULL;
             where.required_count += !c->must_be_missing;
         }
     }
@@ -141,16 +148,23 @@ static bool where_marked_passes(const struct where_walk *walk,
                                                   : by_name || by_number;
 }
 
+static bool where_link_passes(const struct where_walk *walk,
+                              const struct where_link *link,
+                              const struct jsonscan_value *value)
+{
+    const struct json_mark *mark = json_decimals_find(walk->decimals, value);
+
+    return mark != NULL
+               ? where_marked_passes(walk, link, value, mark)
+               : condition_passes_json(link->condition, value, walk->reader);
+}
+
 static bool where_field_passes(struct where_walk *walk,
                                const struct path_node *node,
                                const struct jsonscan_value *value)
 {
-    const struct json_mark *mark = json_decimals_find(walk->decimals, value);
-
     for (const struct where_link *at = node->end; at != NULL; at = at->next) {
-        if (mark != NULL
-                ? !where_marked_passes(walk, at, value, mark)
-                : !condition_passes_json(at->condition, value, walk->reader)) {
+        if (!where_link_passes(walk, at, value)) {
             return false;
         }
         walk->passed_count++;
@@ -158,9 +172,7 @@ static bool where_field_passes(struct where_walk *walk,
     return true;
 }
 
-/* Tests the next value and the paths into it. A path that does not fit the
- * value fails, even with `exists = false`: an array or a text may hold that
- * name. */
+/* Tests the next value and the paths into it, apart from names with dots. */
 // NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
 static bool where_visit(struct where_walk *walk, const struct path_node *node)
 {
@@ -171,20 +183,26 @@ static bool where_visit(struct where_walk *walk, const struct path_node *node)
     const char *bracket;
 
     if (node->children == NULL || !jsonscan_enter(scan, &level.json)) {
-        if (!jsonscan_read(scan, &value)) {
+        if (!jsonscan_read(scan, &value) ||
+            (node->children != NULL && scan->depth == 0)) {
             return false;
         }
-        return value.kind == JSONSCAN_NULL
-                   ? scan->depth > 0
-                   : node->children == NULL &&
-                         where_field_passes(walk, node, &value);
+        walk->saw_misfit |=
+            value.kind != JSONSCAN_NULL && node->children != NULL;
+        return value.kind == JSONSCAN_NULL ||
+               where_field_passes(walk, node, &value);
     }
     if (!level.json.is_object && node->has_names) {
-        return false;
+        walk->saw_misfit = true;
+        if (scan->depth == 1) {
+            return false;
+        }
     }
     bracket = scan->at - 1;
     while ((child = path_next(scan, node, &level)) != NULL) {
-        if (!where_visit(walk, child)) {
+        walk->saw_dot |= level.is_dotted;
+        if (level.is_dotted ? !jsonscan_read(scan, &value)
+                            : !where_visit(walk, child)) {
             return false;
         }
     }
@@ -194,15 +212,44 @@ static bool where_visit(struct where_walk *walk, const struct path_node *node)
     return !scan->failed && where_field_passes(walk, node, &value);
 }
 
+static bool where_search_passes(const struct where_walk *walk,
+                                const struct where_link *link, struct str json)
+{
+    struct jsonpath_search found = {0};
+    bool is_found = jsonpath_find(&found, json, link->condition->name);
+
+    if (found.saw_repeat) {
+        return false;
+    }
+    return is_found && found.value.kind != JSONSCAN_NULL
+               ? where_link_passes(walk, link, &found.value)
+               : link->condition->must_be_missing && !found.saw_misfit;
+}
+
+/* A path that does not fit the value fails, even with `exists = false`: an
+ * array or a text may hold that name. */
 static bool where_json_passes(const struct where *where, struct str value,
                               const struct json_decimals *decimals,
                               const struct condition_reader *reader)
 {
     struct where_walk walk = {
         .scan = path_scan(value), .reader = reader, .decimals = decimals};
+    struct str json =
+        str_sub(walk.scan.at, (size_t)(walk.scan.end - walk.scan.at));
 
-    return where_visit(&walk, &where->paths) && jsonscan_ends(&walk.scan) &&
-           walk.passed_count == where->required_count;
+    if (!where_visit(&walk, &where->paths) || !jsonscan_ends(&walk.scan)) {
+        return false;
+    }
+    if (where->has_legacy_fields || (!walk.saw_dot && !where->has_quotes)) {
+        return !walk.saw_misfit && walk.passed_count == where->required_count;
+    }
+    for (const struct where_link *at = where->links; at != NULL;
+         at = at->next_of_all) {
+        if (!where_search_passes(&walk, at, json)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool where_matches(const struct where *where, const struct record *record,

@@ -21,6 +21,9 @@ struct where {
     bool needs_reader;      /* it tests `user` or `role` */
     struct path_node paths; /* private from here on */
     size_t required_count;  /* of the conditions whose JSON field must exist */
+    const struct where_link *links; /* the conditions of these paths */
+    bool has_quotes;                /* in a path */
+    bool has_legacy_fields;         /* it finds no names with dots */
 };
 
 /* conditions: checked; borrowed for as long as the result lives, which is in

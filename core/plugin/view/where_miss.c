@@ -1,6 +1,7 @@
 /* where_miss.c - see where_miss.h. */
 #include "plugin/view/where_miss.h"
 
+#include "base/jsonpath.h"
 #include "plugin/format/json_decimals.h"
 
 /* Later records are only counted, so that a long search keeps its speed. */
@@ -41,12 +42,13 @@ static enum jsonscan_kind where_miss_kind(struct str value, struct str path,
 {
     struct jsonscan scan = path_scan(value);
     struct str json = str_sub(scan.at, (size_t)(scan.end - scan.at));
-    struct jsonscan_value field;
+    struct jsonpath_search found = {0};
 
-    if (!jsonscan_find(json, path, &field, &scan.failed)) {
+    if (!jsonpath_find(&found, json, path)) {
         return JSONSCAN_NULL;
     }
-    return json_decimals_has(decimals, &field) ? JSONSCAN_NUMBER : field.kind;
+    return json_decimals_has(decimals, &found.value) ? JSONSCAN_NUMBER
+                                                     : found.value.kind;
 }
 
 static void where_miss_examine(struct where_clue *clue,

@@ -16,7 +16,7 @@ enum doctor_status {
 
 struct doctor_finding {
     /* "server", "advertised", "cluster", "tls", "groups", "partitioners",
-     * "keys" */
+     * "keys", "fields" */
     const char *check;
     enum doctor_status status;
     struct str text;
@@ -71,8 +71,9 @@ bool doctor_check_stall(struct doctor *doctor, const char *folder);
 void doctor_check_certificates(struct doctor *doctor, const char *folder);
 /* Passes on the brokers' advice about partitioners that split batches badly. */
 void doctor_check_partitioners(struct doctor *doctor, const char *folder);
-/* Whether keys lie where Kafka Streams and the readers of tables look for them.
- * Says nothing if they do. place: as for ask(). */
+/* Whether keys lie where Kafka Streams and the readers of tables look for them,
+ * and plugins find their fields. Says nothing if they do. place: as for ask().
+ */
 void doctor_check_keys(struct doctor *doctor, const char *place);
 
 /* HOST:PORT of the broker of that data folder, in the doctor's arena; null if

@@ -1,10 +1,20 @@
 /* doctor_keys.c - reports keys that do not lie where their readers look for
- * them. The records are read on a broker's machine: here, or else in a job. */
+ * them, and fields that plugins read wrongly. The records are read on a
+ * broker's machine: here, or else in a job. */
 #include "tools/cluster/doctor.h"
 
-#include "config/trial/key_problems.h"
+#include "config/trial/field_problems.h"
 #include "tools/client/ask.h"
 #include "tools/plan/planned.h"
+
+static void keys_tell(struct doctor *doctor, const char *check,
+                      struct key_problems found)
+{
+    for (size_t i = 0; i < found.count; i++) {
+        doctor_tell(doctor, check, DOCTOR_ADVICE, found.items[i].text,
+                    found.items[i].remedy);
+    }
+}
 
 static enum err keys_check_here(struct doctor *doctor, const char *folder,
                                 struct why *why)
@@ -17,12 +27,8 @@ static enum err keys_check_here(struct doctor *doctor, const char *folder,
     err = err ? err
               : plan_look_open(&look, folder, settings, &planned_asker, why);
     if (!err) {
-        struct key_problems found = key_problems_find(&look, &doctor->arena);
-
-        for (size_t i = 0; i < found.count; i++) {
-            doctor_tell(doctor, "keys", DOCTOR_ADVICE, found.items[i].text,
-                        found.items[i].remedy);
-        }
+        keys_tell(doctor, "keys", key_problems_find(&look, &doctor->arena));
+        keys_tell(doctor, "fields", field_problems_find(&look, &doctor->arena));
         plan_look_close(&look);
     }
     settings_free(settings);
@@ -37,11 +43,14 @@ static void keys_take_row(void *arg, const struct jsontree *row,
 
     (void)text;
     if (status.len > 0) {
-        doctor_tell(arg, "keys",
-                    str_eq(status, STR_LIT("advice")) ? DOCTOR_ADVICE
-                                                      : DOCTOR_SKIPPED,
-                    jsontree_member(row, "text")->text,
-                    jsontree_member(row, "remedy")->text);
+        doctor_tell(
+            arg,
+            str_eq(jsontree_member(row, "check")->text, STR_LIT("fields"))
+                ? "fields"
+                : "keys",
+            str_eq(status, STR_LIT("advice")) ? DOCTOR_ADVICE : DOCTOR_SKIPPED,
+            jsontree_member(row, "text")->text,
+            jsontree_member(row, "remedy")->text);
     }
 }
 

@@ -3,7 +3,7 @@
 
 #include "base/jsonscan.h"
 #include "base/registry.h"
-#include "plugin/format/mask_core.h"
+#include "plugin/host/hiding_core.h"
 
 enum {
     COPIES_BYTES_MIN = 3, /* shorter contents recur by chance */
@@ -32,8 +32,8 @@ static struct str copies_find_path(const struct copies_parts *parts,
 
     for (size_t from = 0, at = 0; at <= paths.len; at++) {
         if (at == paths.len || paths.ptr[at] == ',') {
-            if (at > from && mask_covers(str_sub(paths.ptr + from, at - from),
-                                         path, parts->has_struct)) {
+            if (at > from && hiding_covers(str_sub(paths.ptr + from, at - from),
+                                           path, parts->has_struct)) {
                 return str_sub(paths.ptr + from, at - from);
             }
             from = at + 1;

@@ -10,7 +10,7 @@
 struct dlq_copies_side {
     struct batch_record record;
     struct str paths; /* of its masked fields, with commas between them */
-    bool has_struct;  /* as for mask_covers() */
+    bool has_struct;  /* as for hiding_covers() */
 };
 
 /* The borrowed path of a field whose content `fixed` shows more often than

@@ -3,7 +3,7 @@
 #include "tools/mirror/round_private.h"
 
 #include "base/mem.h"
-#include "config/plan/dataflow_trace_core.h"
+#include "plugin/host/hiding_core.h"
 #include "tools/client/configs.h"
 
 enum { MASKS_TEXT_BYTES = 200 };
@@ -39,7 +39,7 @@ static bool masks_hide(const struct jsontree *masks, struct str field)
         for (const struct jsontree *at = list->first; at != NULL && !hides;
              at = at->next) {
             hides = at->kind == JSONTREE_TEXT &&
-                    dataflow_path_contains(at->text, field);
+                    hiding_covers(at->text, field, false);
         }
     }
     return hides;

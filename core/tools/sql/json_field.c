@@ -2,13 +2,10 @@
  * other input to SQLite, which may accept it: JSON5, blobs, deep nesting. */
 #include "tools/sql/json_field.h"
 
-#include "base/jsonscan.h"
+#include "base/jsonpath.h"
 #include "base/must.h"
 
-#include <stdlib.h>
-
 enum {
-    FIELD_ESCAPED_BYTES_MAX = 1024,
     FIELD_SHORT_BYTES = 128,
     FIELD_DIGITS_MAX = 18, /* always fit into an int64_t */
 };
@@ -74,139 +71,33 @@ bool json_field_is_path(const char *path)
 
 /* ---- strict JSON ---- */
 
-struct field_search {
-    struct jsonscan scan;
-    bool is_short;   /* the path has no `$` */
-    bool is_checked; /* the text is known to be JSON */
-    bool saw_dot;    /* a short path would have matched a name with a dot */
-};
-
-/* Returns the rest of the path behind this member's name, or NULL. */
-static const char *field_behind_name(struct field_search *search,
-                                     const char *path, struct str name)
-{
-    const char *start = path + (*path == '"');
-    size_t bytes = 0;
-
-    while (bytes < name.len && start[bytes] != '\0' &&
-           start[bytes] == name.ptr[bytes]) {
-        bytes++;
-    }
-    if (bytes < name.len || bytes == 0) {
-        return NULL;
-    }
-    if (*path == '"') {
-        return path_name_bytes(path) == bytes + 2 ? path + bytes + 2 : NULL;
-    }
-    if (path[bytes] != '\0' && path[bytes] != '.' && path[bytes] != '[') {
-        return NULL;
-    }
-    if (!search->is_short && path_name_bytes(path) != bytes) {
-        search->saw_dot = true;
-        return NULL;
-    }
-    return path + bytes;
-}
-
-static const char *field_behind_escaped(struct field_search *search,
-                                        const char *path, struct str name)
-{
-    char plain[FIELD_ESCAPED_BYTES_MAX];
-
-    if (name.len > sizeof(plain)) {
-        search->scan.failed = true;
-        return NULL;
-    }
-    return field_behind_name(search, path,
-                             str_sub(plain, jsonscan_unescape(name, plain)));
-}
-
-/* The same for the element of an array. */
-static const char *field_behind_index(struct field_search *search,
-                                      const char *path, size_t index)
-{
-    const char *digits = path + (*path == '[');
-    const char *end = digits + strspn(digits, field_digits);
-
-    search->scan.failed |= *path == '[' && *digits == '#'; /* for SQLite */
-    if (end == digits || strtoull(digits, NULL, 10) != index) {
-        return NULL;
-    }
-    if (*path == '[') {
-        return *end == ']' ? end + 1 : NULL;
-    }
-    return search->is_short && strchr(".[", *end) != NULL ? end : NULL;
-}
-
-/* Reads the next value, and returns its part at the path; null if it has none.
- * path: the remaining steps; the first name has no dot before it. */
-// NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
-static struct str field_find(struct field_search *search, const char *path)
-{
-    struct jsonscan *scan = &search->scan;
-    const char *tried = path; /* of equal names, the first one counts */
-    const char *best = path;
-    struct str found = STR_NULL;
-    struct jsonscan_level level;
-    struct jsonscan_value it;
-
-    if (*path == '\0' || !jsonscan_enter(scan, &level)) {
-        size_t quote;
-
-        if (!jsonscan_read(scan, &it) || *path != '\0') {
-            return STR_NULL;
-        }
-        quote = it.kind == JSONSCAN_TEXT;
-        return str_sub(it.text.ptr - quote, it.text.len + 2 * quote);
-    }
-    while (jsonscan_member(scan, &level, &it)) {
-        const char *rest =
-            !level.is_object ? field_behind_index(search, path, level.count - 1)
-            : it.is_escaped  ? field_behind_escaped(search, path, it.text)
-                             : field_behind_name(search, path, it.text);
-        struct str part;
-
-        if (rest == NULL || rest <= best || rest == tried) {
-            (void)jsonscan_read(scan, &it);
-            continue;
-        }
-        tried = rest;
-        part = field_find(search, rest + (rest[0] == '.' && rest[1] != '\0'));
-        found = str_is_null(part) ? found : part;
-        best = str_is_null(part) ? best : rest;
-        if (search->is_checked && scan->depth == 1 && *best == '\0') {
-            break;
-        }
-    }
-    return found;
-}
-
-/* Like json_field_find(), but leaves its outcome in the search. */
-static struct str field_search(struct field_search *search, struct str json,
+/* Returns the field as JSON, or null. path: NULL only checks the text. */
+static struct str field_search(struct jsonpath_search *search, struct str json,
                                const char *path)
 {
-    struct str found;
+    const struct jsonscan_value *found = &search->value;
+    size_t quote;
 
-    search->scan =
-        (struct jsonscan){.at = json.ptr, .end = json.ptr + json.len};
-    search->is_short = path != NULL && *path != '$';
-    found =
-        field_find(search, path == NULL       ? ""
-                           : search->is_short ? path
-                                              : path + 1 + (path[1] == '.'));
-    search->scan.failed |= !search->is_checked && !jsonscan_ends(&search->scan);
-    search->is_checked |= !search->scan.failed;
-    return path == NULL ? STR_LIT("0") : found;
+    search->is_sql = true;
+    jsonpath_search(search, json, str_of(path == NULL ? "" : path));
+    search->is_checked |= !search->failed;
+    quote = found->kind == JSONSCAN_TEXT;
+    if (path == NULL) {
+        return STR_LIT("0");
+    }
+    return str_is_null(found->text)
+               ? STR_NULL
+               : str_sub(found->text.ptr - quote, found->text.len + 2 * quote);
 }
 
 bool json_field_find(struct str json, const char *path, bool *is_checked,
                      struct str *out)
 {
-    struct field_search search = {.is_checked = *is_checked};
+    struct jsonpath_search search = {.is_checked = *is_checked};
 
     *out = field_search(&search, json, path);
     *is_checked = search.is_checked;
-    return !search.scan.failed && !(str_is_null(*out) && search.saw_dot);
+    return !search.failed && !(str_is_null(*out) && search.saw_dot);
 }
 
 /* SQLite allocates twice for a text without a NUL, if a function reads it. */
@@ -226,10 +117,10 @@ static void field_result(sqlite3_context *context, struct str text)
 static bool field_scan(struct json_fields *fields, sqlite3_context *context,
                        struct str json, const char *path, bool *is_checked)
 {
-    struct field_search search = {.is_checked = *is_checked};
+    struct jsonpath_search search = {.is_checked = *is_checked};
     struct str found = field_search(&search, json, path);
 
-    if (search.scan.failed) {
+    if (search.failed) {
         return false;
     }
     *is_checked = true;

@@ -7,9 +7,7 @@
  *       The same as field ->> '$', but faster.
  *
  * A path with `$` is SQLite's. Versions of SQLite disagree about a short path
- * such as 'a.b'. Here each of its dots separates two names or is part of one,
- * whichever finds a value; the longer name wins. A name of digits is also an
- * index of an array. */
+ * such as 'a.b', so base/jsonpath.h decides its meaning. */
 #ifndef SQL_JSON_FIELD_H
 #define SQL_JSON_FIELD_H
 
