@@ -78,9 +78,11 @@ static void masked_check(struct masked_work *m, struct str name,
     item =
         masked_find_item(work, is_pipeline ? PLAN_PIPELINE : PLAN_PLUGIN, name);
     reads.options = stored == NULL ? STR_NULL : stored->options;
-    if (stored != NULL && str_eq(stored->plugin, wanted->spec.plugin) &&
-        !str_is_null(
-            dataflow_find_masked_read(&m->before, &reads, work->arena))) {
+    /* A broker creates a topic together with its partitioner. */
+    if ((!is_pipeline && work->input->is_for_broker) ||
+        (stored != NULL && str_eq(stored->plugin, wanted->spec.plugin) &&
+         !str_is_null(
+             dataflow_find_masked_read(&m->before, &reads, work->arena)))) {
         if (item != NULL) {
             plan_warn(work->arena, item, text);
         }

@@ -149,7 +149,7 @@ void plan_diff_write(const struct diff *diff, struct json *object);
 /* Whether the option must not be shown. The pair has both plugins. */
 bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
 
-/* plan_plugin_core.c: a member of a JSON object. False: it has none of this
+/* plan_options_core.c: a member of a JSON object. False: it has none of this
  * name. */
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out);
@@ -161,7 +161,9 @@ bool plan_next_text(struct jsonscan *texts, struct str *out);
 /* The first text of a JSON array that `others` lacks, with its quotes; null:
  * there is none. */
 struct str plan_find_missing(struct str list, struct str others);
-/* Whether the plugin would get the same value for the option. */
+
+/* plan_plugin_core.c: whether the plugin would get the same value for the
+ * option. */
 bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
                          const struct jsonscan_value *from,
                          const struct jsonscan_value *to);

@@ -201,7 +201,7 @@ static bool hiding_pass_step(struct str *field, struct str *inner,
         }
         *inner = STR_NULL;
     }
-    return true;
+    return str_is_null(name); /* "a.b" is not within "a" */
 }
 
 enum hiding_reach hiding_reach(struct str path, struct str field)

@@ -61,7 +61,7 @@ static void nothing_else_is_revealed(void **state)
 {
     static const char *const rows[][3] = {
         {"a", "{'ab':1,'A':2,'a\\u0000':3,'x':{'a':4}}", "{}"},
-        {"a.b", "{'a':{'b':1,'c':2},'b':3,'a.b':4}", "{'a':{'b':1}}"},
+        {"a.b", "{'a':{'b':1,'c':2},'b':3,'a.b':4}", "{'a':{'b':1},'a.b':4}"},
         {"a.b", "{'a':{'c':2}}", "{}"},
         {"a.b", "{'a':'secret'}", "{}"},
         {"a.b", "{'a':null}", "{}"},

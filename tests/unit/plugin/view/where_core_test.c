@@ -207,6 +207,32 @@ static void a_path_must_fit_the_value(void **state)
     check_rows(rows, ARRAY_COUNT(rows), with_field);
 }
 
+static void a_dot_may_be_part_of_a_name(void **state)
+{
+    static const struct row rows[] = {
+        {"'value.a.b.c':1",
+         {"{'b.c':1}", "{'b\\u002ec':1}", "{'b':'x','b.c':1}",
+          "{'b':[],'b.c':1}", "{'b':{},'b.c':1}", "{'b.c':2,'b':{'c':1}}"},
+         {"{'b.c':2}", "{'b.c':1,'b':{'c':2}}", "{'b.c':1,'b.c':1}",
+          "{'b.c':1,'b':{},'b.c':2}", "{'b.cc':1}", "{'b.c':1,}"}},
+        {"'value.a.\\'b.c\\'':1",
+         {"{'b.c':1}", "{'b.c':1,'b':{'c':2}}"},
+         {"{'b':{'c':1}}"}},
+        {"'value.a.b.c':1,'value.a.d':2", {"{'b.c':1,'d':2}"}, {"{'b.c':1}"}},
+        {"'value.a.b.c.d':{'exists':false}",
+         {"{'b.c':{}}", "{'b.c':null}", "{'b.c.d':null}"},
+         {"{'b.c':{'d':1}}", "{'b.c.d':1}", "{'b.c':'x'}", "{'b.c':[]}"}},
+    };
+    struct topic_view view = view_of(quoted("'value.a.b':1"));
+    struct record dotted = {.value = quoted("{'a.b':1}")};
+    struct record both = {.value = quoted("{'a.b':2,'a':{'b':1}}")};
+
+    check_rows(rows, ARRAY_COUNT(rows), with_field);
+    topic_view_set_legacy_fields(&view, true);
+    assert_false(topic_view_shows(&view, &dotted, &ann));
+    assert_true(topic_view_shows(&view, &both, &ann));
+}
+
 static struct str repeated(const char *before, const char *piece, size_t count,
                            const char *after)
 {
@@ -517,6 +543,7 @@ int main(void)
         cmocka_unit_test(only_whole_json_matches),
         cmocka_unit_test(a_repeated_name_on_a_path_never_matches),
         cmocka_unit_test(a_path_must_fit_the_value),
+        cmocka_unit_test(a_dot_may_be_part_of_a_name),
         cmocka_unit_test(depth_is_bounded),
         cmocka_unit_test(long_texts_with_escapes_are_compared_whole),
         cmocka_unit_test(a_key_is_compared_as_bytes),
