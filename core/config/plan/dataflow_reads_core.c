@@ -208,10 +208,11 @@ static struct str reads_describe(const struct reads_search *s,
 
     return arena_printf(
         s->arena,
-        "%.*s decides by %s = \"%s\", but %s masks \"%s\", so it gets the same "
+        "%.*s decides by \"%s\" (option %s), but %s masks \"%s\", so it gets "
+        "the same "
         "value for all records: choose a field without a mask, or %s",
-        STR_ARG(s->reads->plugin->spec.plugin), read->option.ptr,
-        read->path.ptr, s->guard->name.ptr, s->mask->field.ptr, remedy);
+        STR_ARG(s->reads->plugin->spec.plugin), read->path.ptr,
+        read->option.ptr, s->guard->name.ptr, s->mask->field.ptr, remedy);
 }
 
 struct str dataflow_find_masked_read(const struct dataflow *flow,

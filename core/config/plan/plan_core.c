@@ -551,7 +551,7 @@ void plan_compare(const struct plan_input *input,
     plan_compare_groups(&work);
     plan_compare_views(&work);
     plan_compare_pipelines(&work);
-    plan_refuse_masked_reads(&work);
+    plan_check_masked_reads(&work);
     if (!input->is_for_broker) {
         plan_find_unmanaged(&work);
         plan_find_kept(&work);

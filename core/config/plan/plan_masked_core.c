@@ -1,5 +1,5 @@
-/* plan_masked_core.c - refuses a plugin that would decide by a field which it
- * gets masked. All records would look alike to it. */
+/* plan_masked_core.c - finds plugins that would decide by a field which they
+ * get masked. All records would look alike to them. */
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
@@ -50,52 +50,71 @@ static struct plan_item *masked_find_item(const struct plan_work *work,
     return NULL;
 }
 
-/* A plugin that gets the mask today only gets a warning, so that it can still
- * be paused or updated. stored: NULL if it does not run yet. */
-static void masked_check(struct masked_work *m, struct str name,
-                         const struct settings_plugin *wanted,
-                         const struct attachment *stored)
+/* Null: the plugin gets its fields unmasked. */
+static struct str masked_find(struct masked_work *m, bool is_after,
+                              struct str name,
+                              const struct settings_plugin *plugin,
+                              struct str options)
 {
-    struct plan_work *work = m->work;
-    bool is_pipeline = wanted->spec.stage == ATTACHMENT_PROCESSOR;
-    struct dataflow_reads reads = {.name = name,
-                                   .plugin = wanted,
-                                   .options = wanted->spec.options,
-                                   .reader_of = masked_reader,
-                                   .arg = (void *)(uintptr_t)work->input};
-    struct plan_item *item;
-    struct str text;
+    const struct plan_input *input = m->work->input;
+    struct dataflow_reads reads = {name, plugin, options, masked_reader,
+                                   (void *)(uintptr_t)input};
 
     if (!m->has_flows) {
         m->has_flows = true;
-        m->before = dataflow_of(work->input->state, NULL, 0);
-        m->after = dataflow_of(work->input->state, work->items, work->count);
+        m->before = dataflow_of(input->state, NULL, 0);
+        m->after = dataflow_of(input->state, m->work->items, m->work->count);
     }
-    text = dataflow_find_masked_read(&m->after, &reads, work->arena);
+    return dataflow_find_masked_read(is_after ? &m->after : &m->before, &reads,
+                                     m->work->arena);
+}
+
+/* Its results would be wrong, so it is refused. A processor that gets the mask
+ * today only gets a warning, so that it can still be paused or updated. */
+static void masked_check_processor(struct masked_work *m, struct str name,
+                                   const struct settings_plugin *wanted)
+{
+    struct plan_work *work = m->work;
+    struct str text = masked_find(m, true, name, wanted, wanted->spec.options);
+    const struct pipeline *now =
+        pipelines_find(work->input->state->topics.pipelines, name);
+    struct plan_item *item;
+
     if (str_is_null(text)) {
         return;
     }
-    item =
-        masked_find_item(work, is_pipeline ? PLAN_PIPELINE : PLAN_PLUGIN, name);
-    reads.options = stored == NULL ? STR_NULL : stored->options;
-    /* A broker creates a topic together with its partitioner. */
-    if ((!is_pipeline && work->input->is_for_broker) ||
-        (stored != NULL && str_eq(stored->plugin, wanted->spec.plugin) &&
-         !str_is_null(
-             dataflow_find_masked_read(&m->before, &reads, work->arena)))) {
+    item = masked_find_item(work, PLAN_PIPELINE, name);
+    if (now != NULL && str_eq(now->processor.plugin, wanted->spec.plugin) &&
+        !str_is_null(
+            masked_find(m, false, name, wanted, now->processor.options))) {
         if (item != NULL) {
             plan_warn(work->arena, item, text);
         }
         return;
     }
     if (item == NULL) { /* the plan adds the mask */
-        item = plan_add(work, PLAN_ERROR,
-                        is_pipeline ? RESOURCE_PIPELINE : RESOURCE_TOPIC,
-                        is_pipeline ? NULL : "partitioner");
+        item = plan_add(work, PLAN_ERROR, RESOURCE_PIPELINE, NULL);
         item->name = name;
     }
     item->kind = PLAN_ERROR;
     item->why = text;
+}
+
+/* It would fill one partition, but lose nothing. */
+static void masked_check_partitioner(struct masked_work *m, struct str name,
+                                     const struct settings_plugin *wanted)
+{
+    struct str text = masked_find(m, true, name, wanted, wanted->spec.options);
+    struct plan_item *item;
+
+    if (str_is_null(text)) {
+        return;
+    }
+    item = masked_find_item(m->work, PLAN_PLUGIN, name);
+    item = item != NULL ? item : masked_find_item(m->work, PLAN_LINEUP, name);
+    if (item != NULL) {
+        plan_warn(m->work->arena, item, text);
+    }
 }
 
 static bool masked_reads_fields(const struct settings_plugin *plugin)
@@ -104,31 +123,26 @@ static bool masked_reads_fields(const struct settings_plugin *plugin)
            str_eq(plugin->spec.words.mode, STR_LIT("live"));
 }
 
-void plan_refuse_masked_reads(struct plan_work *work)
+void plan_check_masked_reads(struct plan_work *work)
 {
     const struct settings *settings = work->input->settings;
-    const struct topics *topics = &work->input->state->topics;
     struct masked_work m = {.work = work};
 
     for (size_t i = 0; i < settings->pipeline_count; i++) {
         const struct settings_pipeline *wanted = &settings->pipelines[i];
-        struct str name = str_of(wanted->name);
-        const struct pipeline *now = pipelines_find(topics->pipelines, name);
 
         if (wanted->processor != NULL && wanted->processor->count > 0 &&
             masked_reads_fields(wanted->processor->items)) {
-            masked_check(&m, name, wanted->processor->items,
-                         now == NULL ? NULL : &now->processor);
+            masked_check_processor(&m, str_of(wanted->name),
+                                   wanted->processor->items);
         }
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
         const struct settings_topic *wanted = &settings->topics[i];
-        struct str name = str_of(wanted->name);
 
         if (!wanted->absent && masked_reads_fields(wanted->partitioner)) {
-            masked_check(
-                &m, name, wanted->partitioner,
-                topics_find_partitioner(topics, name, ATTACHMENT_PARTITIONER));
+            masked_check_partitioner(&m, str_of(wanted->name),
+                                     wanted->partitioner);
         }
     }
     dataflow_fini(&m.before);

@@ -91,9 +91,9 @@ void plan_compare_pipelines(struct plan_work *work);
 bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
                              struct str config);
 
-/* plan_masked_core.c: refuses plugins that would decide by a masked field;
+/* plan_masked_core.c: finds plugins that would decide by a masked field;
  * after the pipelines. */
-void plan_refuse_masked_reads(struct plan_work *work);
+void plan_check_masked_reads(struct plan_work *work);
 
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);

@@ -37,7 +37,7 @@ def op(tmp_path, start_broker):
 
 
 def test_a_plugin_may_not_decide_by_a_field_that_it_gets_masked(op):
-    assert ('join decides by by = "patient", but a masks "patient", so it gets '
+    assert ('join decides by "patient" (option by), but a masks "patient", so it gets '
             "the same value for all records: choose a field without a mask, or "
             'add "User:tidemark.pipeline.p" to the mask\'s `except`'
             ) in plan(op, config(), 1)
@@ -46,7 +46,7 @@ def test_a_plugin_may_not_decide_by_a_field_that_it_gets_masked(op):
     for text, reason in [
         (config("{ 'join', by = { 'patient.id', 'id' } }"), 'a masks "patient"'),
         (config("{ 'join', by = '$.patient[0]' }"), 'a masks "patient"'),
-        (config("{ 'window', sum = 'patient' }", sources="'a'"), 'sum = "patient"'),
+        (config("{ 'window', sum = 'patient' }", sources="'a'"), "(option sum)"),
         (config(a=masked("patient", on="produce")), 'give the mask on = "fetch"'),
         (config("{ 'window', by = 'who' }", sources="'v'", more=view), "v masks"),
         (config("{ 'join', by = 'id' }", a=masked("ward"), more="""pipelines.q = {

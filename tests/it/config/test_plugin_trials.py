@@ -190,7 +190,8 @@ def test_the_readers_of_a_renamed_field_are_named(site, kind):
             "partitioner", *mask, "view", "processor", "router"]
         assert all('"to.city", which version 2' in each for each in warnings)
     warnings = plan(site, READERS.replace("FIELD", "town") + schema("town"))[2]
-    assert not [each for each in warnings if "to." in each]
+    warning, = [each for each in warnings if "to." in each]
+    assert 'by-field decides by "to.town" (option field), but t masks' in warning
 
 
 def test_a_removed_field_of_a_lookup_is_named(site):
