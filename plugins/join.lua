@@ -11,6 +11,8 @@ local grouping = require "lib.grouping"
 
 -- The state has one entry for each key, "SOURCE,SOURCE KEY". It has a side for
 -- each source, in the order of their names, with a row for each waiting record.
+-- Equal keys with another text have their own entries, which an index lists.
+-- The empty entry "=SOURCE,SOURCE" tells that there may be such indexes.
 --   ENTRY  1 if its timer has work; the lowest timestamp, the highest, and the
 --          lowest of an unmatched row; the last id; the numbers of rows; the
 --          sides; the spans
@@ -35,7 +37,7 @@ local get, set, is_late = tm.state.get, tm.state.set, tm.state.is_late
 local emit, NULL = tm.emit, tm.NULL
 local NONE = math.maxinteger
 local within, unmatched, paths, bucket_ms
-local first, second, lower, prefix, opening, middle
+local first, second, lower, prefix, index_prefix, index_flag, opening, middle
 local pair = { headers = NULL } -- one table for all emits is faster
 
 -- Packs a string that may be nil.
@@ -110,11 +112,12 @@ end
 
 -- The record of the present call.
 local own_key, own_time, own_json, own_rest, is_first, is_lower
+local first_key -- that of the first source in its pairs with the present entry
 local paired_bytes -- 0 until it has a partner
 
 ---@param time integer
 ---@param json string
----@param rest string # empty if the record's key is `own_key`
+---@param rest string # empty if the record's key is `first_key`
 local function emit_pair(time, json, rest)
   if paired_bytes + #json + #own_json > OUTPUT_BYTES_MAX then
     refuse_key(own_key, "the pairs of one record exceed 15 MiB")
@@ -122,7 +125,7 @@ local function emit_pair(time, json, rest)
   local value = is_first and opening .. own_json .. middle .. json .. "}"
     or opening .. json .. middle .. own_json .. "}"
   rest = is_first and own_rest or rest
-  pair.key = (paths or rest == "") and own_key or unpack_text(rest, 1)
+  pair.key = (paths or rest == "") and first_key or unpack_text(rest, 1)
   pair.value, pair.timestamp = value, time > own_time and time or own_time
   emit(pair)
   paired_bytes = paired_bytes + #value + #own_key + 64
@@ -241,7 +244,7 @@ function visit(name, record, is_bucket)
       unpack(ENTRY, packed)
     if not is_lower then count, others, own, other = others, count, other, own end
     local marked, other_alone = emit_pairs(name, other)
-    if not record and marked == other then return end
+    if not record and marked == other and spans == "" then return end
     other = marked
     if not is_first then alone = other_alone end
     if record and own_time < earliest then earliest = own_time end
@@ -328,6 +331,7 @@ local function take_topics(sources, targets)
   first, second, pair.topic = sources[1], sources[2], targets[1]
   lower = first < second and first or second
   prefix = lower .. "," .. (lower == first and second or first) .. " "
+  index_prefix, index_flag = "=" .. prefix, "=" .. prefix:sub(1, -2)
   opening, middle = ('{"%s":'):format(first), (',"%s":'):format(second)
   if #targets ~= (unmatched and 2 or 1) or targets[2] ~= unmatched then
     error(unmatched and ('write to = { "PAIRS", "%s" }: first the topic of the \z
@@ -375,7 +379,7 @@ local plugin = {
     if is_late(earliest_partner + 1) then return grouping.late(time) end
     is_first, is_lower = topic == first, topic == lower
     local path = paths and paths[is_first and 1 or 2]
-    local key, reason, bytes = grouping.key_of(record, path)
+    local key, reason, name, bytes = grouping.key_of(record, path)
     if not key then
       return tm.dead_letter(reason or path and ('it has no "%s"'):format(path)
         or "it has no key; set `by` to join by a field")
@@ -386,7 +390,15 @@ local plugin = {
     end
     own_key, own_time, own_json, paired_bytes = key, time, json, 0
     own_rest = is_first and bytes and pack_text(bytes) or ""
-    visit(prefix .. key, record, false)
+    if name and not get(index_flag) then set(index_flag, "") end
+    if get(index_flag) then
+      for _, other in ipairs((grouping.find_equal(index_prefix, key, name, time + 1))) do
+        first_key = is_first and key or other
+        visit(prefix .. other, nil, false)
+      end
+    end
+    first_key = key
+    visit(prefix .. key, record, false) -- last, as for buckets
   end,
   on_due = function(name, packed)
     -- An earlier processor of this pipeline may have left other entries.

@@ -112,3 +112,37 @@ end, 'the key "k" has too many partners')
 t.fails("it needs two sources", function()
   t.plugin({}, { from = { "a" }, to = { "b" } })
 end, "join needs two sources")
+
+t.test("order and null members of a key do not count", function()
+  local p = join { unmatched = "alone" }
+  send(p, "a", 1, "1", '{"x":1,"y":2}')
+  t.eq(send(p, "b", 1, "2", '{"x":2,"y":1}'), {})
+  t.eq(send(p, "b", 1, "3", '{"x":1}'), {})
+  t.eq(send(p, "b", 1, "4", '{"y":"2", "z":null, "x":1}')[1].key, '{"x":1,"y":2}')
+  t.eq(values(send(p, "a", 1, "5", '{"y":2,"x":1}')), { '{"a":5,"b":4}' })
+  t.eq(p:advance(60000), {})
+end)
+
+t.test("the same holds for a field that is an object", function()
+  local p = join { by = "k" }
+  send(p, "a", 1, '{"k":{"x":1,"y":null}}')
+  t.eq(send(p, "b", 1, '{"k":{"z":1}}'), {})
+  t.eq(send(p, "b", 1, '{"k":1}'), {})
+  t.eq(send(p, "b", 1, '{"k":{"x":"1"}}')[1].key, '{"x":1,"y":null}')
+end)
+
+t.test("a busy key is found under another text, as long as its rows wait", function()
+  local p = join {}
+  for i = 1, 100 do send(p, "a", i * 200, tostring(i), '{"x":1}') end
+  p:advance(14000)
+  t.eq(values(send(p, "b", 29800, "0", '{"x": 1}')),
+    { '{"a":99,"b":0}', '{"a":100,"b":0}' })
+  for i = 1, 100 do send(p, "a", 50000 + i * 100, tostring(i), '{"x":2}') end
+  t.eq(#send(p, "b", 69900, "0", '{"x": 2}'), 2)
+end)
+
+t.test("many fields with one value do not fill an entry", function()
+  local p = join {}
+  for i = 1, 1200 do send(p, "a", 1, "1", ('{"%s%d":1}'):format(("x"):rep(500), i)) end
+  t.eq(#send(p, "b", 1, "2", ('{"%s1":1}'):format(("x"):rep(500))), 1)
+end)

@@ -42,6 +42,24 @@ local function add(packed, value)
   return string.pack(TOTALS, count + 1, whole, total, lost)
 end
 
+-- The entry of an equal key with another text, if the window has one. A bare
+-- value equals records with different fields, so only the first field joins it.
+---@param window string # "START END"
+---@param key string
+---@param name grouping.Name?
+---@param due integer
+---@return string? entry
+---@return string? packed
+local function find_equal_entry(window, key, name, due)
+  local texts, is_first = grouping.find_equal("=" .. window .. ":", key, name, due)
+  for _, text in ipairs(texts) do
+    local entry = window .. ":" .. text
+    local packed = (is_first or not name or text ~= name.name) and tm.state.get(entry)
+    if packed then return entry, packed end
+  end
+  return nil
+end
+
 -- A missing or null field adds nothing. Decimals are strings.
 ---@param record tidemark.Record
 ---@return number? value
@@ -92,12 +110,18 @@ local plugin = {
     local due = start + size
     if due < start then return grouping.too_far_ahead() end
     if tm.state.is_late(due) then return grouping.late(timestamp) end
-    local key, reason = grouping.key_of(record, by)
+    local key, reason, name = grouping.key_of(record, by)
     local value = 0 ---@type number?
     if sum and not reason then value, reason = read_number(record) end
     if reason or not value then return tm.dead_letter(reason) end
-    local name = start .. " " .. due .. (key and ":" .. key or "")
-    tm.state.set(name, add(tm.state.get(name), value), due)
+    local entry = start .. " " .. due .. (key and ":" .. key or "")
+    local packed = tm.state.get(entry)
+    if not packed and key and (name or tm.state.get("=" .. entry)) then
+      local equal
+      equal, packed = find_equal_entry(start .. " " .. due, key, name, due)
+      entry = equal or entry
+    end
+    tm.state.set(entry, add(packed, value), due)
   end,
   on_due = function(name, packed)
     local start, finish, colon, key = name:match("^(%d+) (%d+)(:?)(.*)$")

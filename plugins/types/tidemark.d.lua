@@ -653,6 +653,8 @@
 ---@field forward fun(topic: string?)
 ---The key's latest value in a lookup topic; a table names a key that is a record. Only in processors.
 ---@field lookup fun(topic: string, key: string|integer|table|nil): string?
+---The name that equal keys share. For a record with one field: the name of its value, the field, and whether the record also equals that value.
+---@field key_name fun(key: string|integer|table|nil): string?, string?, boolean?
 ---The state of a pipeline, committed together with its output.
 ---@field state tidemark.tm.state
 ---The null of JSON.

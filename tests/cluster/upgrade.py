@@ -1,12 +1,14 @@
 """`make upgrade-test`: this program beside a released one. RELEASED=FILE is
 that program. Both programs are asked for their feature levels, which may be
 the same."""
+import base64
 import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
+import time
 
 import backups
 import calls
@@ -26,7 +28,7 @@ from mirrors import PRODUCER_BITS, log_of, setting
 from node import PROGRAM
 from pipelines import SUM, Operator
 from proto_files import PROTO3, compile_file, encoded
-from registries import AdminRegistry, record
+from registries import AdminRegistry, framed, record
 from sifting import write_plugins
 from viewing import GERMAN, orders
 from wide import Wide, cut_with_records_only_in_wal, wal_files
@@ -832,6 +834,59 @@ def test_a_pipeline_counts_on_through_an_upgrade(new_cluster, tmp_path):
     until("a checkpoint",
           lambda: cluster[1].sql("select * from pipeline_checkpoints"))
     op.count_to(50)
+
+
+@only_if(OLD >= 10)
+def test_waiting_rows_and_windows_survive_an_upgrade(new_cluster, tmp_path):
+    """The released plugins begin. The new ones go on, in both programs."""
+    cluster = new_cluster(1, **{"cluster.max_feature_level": OLD})
+    cluster.configure(peers=[])
+    node, = cluster
+    node.program = RELEASED
+    op = Operator(tmp_path, node.start().data)
+    key_id = AdminRegistry(node.data).register("k", record(id="long", x="null"))
+    soon = int(time.time() * 1000)
+    config = """topics = { a = { partitions = 1 }, b = { partitions = 1 },
+        pairs = { partitions = 1 }, counts = { partitions = 1 } }
+      pipelines = {
+        p = { from = { "a", "b" }, to = "pairs", processor = "join" },
+        w = { from = "a", to = "counts",
+          processor = { "window", size = "1s", grace = "%s" } } }"""
+
+    def send(topic, *ids, is_avro=True):
+        for n in ids:
+            key = framed(key_id, bytes([2 * n])) if is_avro else b"%d" % n
+            op.send(topic, {"key_base64": base64.b64encode(key).decode(),
+                            "value": str(n), "timestamp": soon})
+        for name in "pw":
+            op.status(name, lag=0)
+
+    def restart(program):
+        node.stop()
+        node.program = program
+        node.start()
+
+    (tmp_path / "config.lua").write_text(config % "1h")
+    subprocess.run([RELEASED, "apply", "--yes", "--data", node.data],
+                   cwd=tmp_path, check=True, timeout=120)
+    send("a", 1, 2)
+    send("a", 3, is_avro=False)
+    restart(PROGRAM)
+    assert "pipeline p" in op.apply(config % "1h")
+    send("b", 1, 3)
+    send("a", 4, 5, 2, 3)
+    restart(RELEASED)
+    send("b", 2, 4)
+    send("a", 6)
+    restart(PROGRAM)
+    send("b", 5, is_avro=False)
+    send("b", 6)
+    assert sorted(op.values("pairs", 8)) == [
+        f'{{"a":{n},"b":{n}}}' for n in (1, 2, 2, 3, 3, 4, 5, 6)]
+    op.apply(config % "1ms")
+    assert {row["key"]: json.loads(row["value"])["count"]
+            for row in op.read("counts", 6)} == {"3": 2} | {
+        f'{{"id":{n},"x":null}}': 1 + (n == 2) for n in (1, 2, 4, 5, 6)}
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

@@ -14,18 +14,13 @@ enum {
     NAME_OBJECT = 0xff,
 };
 
-struct name_member {
-    struct str field; /* null in an array */
-    struct str value;
-};
-
 static int name_compare(const void *a, const void *b)
 {
-    return str_cmp(((const struct name_member *)a)->field,
-                   ((const struct name_member *)b)->field);
+    return str_cmp(((const struct key_member *)a)->field,
+                   ((const struct key_member *)b)->field);
 }
 
-static struct str name_join(uint8_t kind, const struct name_member *members,
+static struct str name_join(uint8_t kind, const struct key_member *members,
                             size_t count, struct arena *arena)
 {
     struct writer out;
@@ -34,7 +29,7 @@ static struct str name_join(uint8_t kind, const struct name_member *members,
     writer_u8(&out, kind);
     for (size_t i = 0; i < count; i++) {
         writer_bytes(&out, true, true, members[i].field);
-        writer_bytes(&out, true, true, members[i].value);
+        writer_bytes(&out, true, true, members[i].name);
     }
     return writer_output(&out);
 }
@@ -62,7 +57,7 @@ static struct key_name name_of_value(const struct jsonscan_value *value,
     struct jsonscan scan = {.at = value->text.ptr,
                             .end = value->text.ptr + value->text.len};
     bool is_record = value->kind == JSONSCAN_OBJECT;
-    struct name_member *members = NULL;
+    struct key_member *members = NULL;
     struct jsonscan_value field = {0};
     struct jsonscan_value inner;
     size_t count = 0;
@@ -73,18 +68,20 @@ static struct key_name name_of_value(const struct jsonscan_value *value,
     while (jsonscan_next(&scan, is_record ? &field : NULL, &inner)) {
         if (!is_record || inner.kind != JSONSCAN_NULL) {
             *ARRAY_PUSH_LEAN(arena, members, count) =
-                (struct name_member){name_of_scalar(&field, arena),
-                                     name_of_value(&inner, arena).text};
+                (struct key_member){name_of_scalar(&field, arena),
+                                    name_of_value(&inner, arena).text,
+                                    inner.kind == JSONSCAN_OBJECT};
         }
     }
     if (is_record && count > 1) {
         qsort(members, count, sizeof(*members), name_compare);
     }
-    return (struct key_name){
-        .text = name_join(is_record ? NAME_OBJECT : NAME_ARRAY, members, count,
-                          arena),
-        .is_record = is_record,
-        .only_field = count == 1 ? members->field : STR_NULL};
+    return (struct key_name){.text =
+                                 name_join(is_record ? NAME_OBJECT : NAME_ARRAY,
+                                           members, count, arena),
+                             .is_record = is_record,
+                             .members = members,
+                             .members_count = is_record ? count : 0};
 }
 
 struct key_name key_name_of(struct str json, struct arena *arena)
@@ -101,7 +98,24 @@ struct key_name key_name_of(struct str json, struct arena *arena)
                : (struct key_name){0};
 }
 
+const struct key_member *key_name_only_member(const struct key_name *name)
+{
+    return name->members_count == 1 && !name->members->is_record ? name->members
+                                                                 : NULL;
+}
+
+struct str key_name_value(const struct key_name *name)
+{
+    const struct key_member *only = key_name_only_member(name);
+
+    if (!name->is_record) {
+        return name->text;
+    }
+    return name->is_registered && only != NULL ? only->name : STR_NULL;
+}
+
 struct str key_name_wrap(struct str field, struct str name, struct arena *arena)
 {
-    return name_join(NAME_OBJECT, &(struct name_member){field, name}, 1, arena);
+    return name_join(NAME_OBJECT, &(struct key_member){field, name, false}, 1,
+                     arena);
 }

@@ -48,25 +48,6 @@ size_t lookup_table_bytes(const struct lookup_table *table)
            MIN(table->tombstones.bytes, (size_t)TABLE_SPARE_BYTES);
 }
 
-struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
-                                  struct arena *arena)
-{
-    const struct registry_schema *schema = decoder_find(decoder, key);
-    struct str json = STR_NULL;
-    struct why why;
-
-    if (schema == NULL && registry_has_prefix(key)) {
-        /* JSON needs no schema. But a digit may be a byte of another format. */
-        json = registry_payload(key);
-        return json.len > 0 && (json.ptr[0] == '{' || json.ptr[0] == '"')
-                   ? key_name_of(json, arena)
-                   : (struct key_name){0};
-    }
-    return schema == NULL || decoder_json(schema, key, arena, &json, &why)
-               ? (struct key_name){0}
-               : key_name_of(json, arena);
-}
-
 /* For two records with one name. `row` was read after `known`. */
 static bool table_is_newer(const struct row_node *row,
                            const struct row_node *known)
@@ -179,19 +160,21 @@ static struct table_match table_search(const struct lookup_table *table,
 static void table_note_key(struct lookup_table *table, struct str key,
                            const struct key_name *name)
 {
-    bool is_new_field = !str_is_null(name->only_field);
-    bool is_wide = name->is_record && !is_new_field;
+    bool is_record = name->is_registered && name->is_record;
+    bool is_new_field = is_record && name->members_count == 1;
+    bool is_wide = is_record && !is_new_field;
 
     table->has_wide_keys |= is_wide;
     table->has_other_keys |= !is_wide;
     for (int32_t i = 0; is_new_field && i < table->only_fields_count; i++) {
-        is_new_field = !str_eq(str_of(table->only_fields[i]), name->only_field);
+        is_new_field =
+            !str_eq(str_of(table->only_fields[i]), name->members->field);
     }
     if (is_new_field && table->only_fields_count < LOOKUP_ONLY_FIELDS_MAX) {
         table->only_fields[table->only_fields_count++] =
-            str_dup(name->only_field);
+            str_dup(name->members->field);
     }
-    if (!str_is_null(name->text) && table->only_id != registry_id(key)) {
+    if (name->is_registered && table->only_id != registry_id(key)) {
         table->only_id = table->only_id == 0 ? registry_id(key) : -1;
     }
 }
@@ -254,11 +237,8 @@ void lookup_table_load(struct lookup_table *table, const struct lookup_row *row)
         return;
     }
     arena_lend(&arena, room, sizeof(room));
-    name = lookup_table_name(&table->decoder, row->key, &arena);
+    name = key_name_read(&table->decoder, row->key, &arena);
     table_note_key(table, row->key, &name);
-    if (row->key.len > 0 && row->key.ptr[0] == '{') {
-        name = key_name_of(row->key, &arena);
-    }
     table->half_deleted -= table_search(table, name.text).is_half_deleted;
     table_put(table, row, name.text);
     table->half_deleted += table_search(table, name.text).is_half_deleted;

@@ -3,8 +3,7 @@
 #ifndef TM_LOOKUP_TABLE_H
 #define TM_LOOKUP_TABLE_H
 
-#include "plugin/format/decoder.h"
-#include "plugin/tm/key_name_core.h"
+#include "plugin/tm/key_name.h"
 #include "plugin/tm/row_index_core.h"
 
 enum { LOOKUP_ONLY_FIELDS_MAX = 8 };
@@ -49,9 +48,6 @@ void lookup_table_load(struct lookup_table *table,
 void lookup_table_settle(struct lookup_table *table);
 size_t lookup_table_bytes(const struct lookup_table *table);
 
-/* The name of a key with a schema id. Its text is null for other bytes. */
-struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
-                                  struct arena *arena);
 /* These give the value, which is valid until the next row; or null. */
 struct str lookup_table_get(const struct lookup_table *table, struct str key);
 struct str lookup_table_find(const struct lookup_table *table,

@@ -1,4 +1,4 @@
-/* tm_pipeline.c - tm.emit, tm.forward and tm.lookup. */
+/* tm_pipeline.c - tm.emit, tm.forward, tm.lookup and tm.key_name. */
 #include "plugin/tm/tm_pipeline.h"
 
 #include "base/array.h"
@@ -286,7 +286,7 @@ static struct str lookup_find_value(lua_State *lua, struct lookup_table *table,
     if (is_table) {
         name = key_name_of(key, &host->scratch);
     } else if (registry_has_prefix(key)) {
-        name = lookup_table_name(&host->schemas.decoder, key, &host->scratch);
+        name = key_name_read(&host->schemas.decoder, key, &host->scratch);
     }
     if (!name.is_record && table->has_wide_keys && !table->has_other_keys) {
         tm_schema_warn(lua, "tm.lookup finds nothing, because the topic's keys "
@@ -313,6 +313,7 @@ static int tm_pipeline_lookup(lua_State *lua)
 
             if (!str_is_null(row.value)) {
                 call->found[i] = row.value;
+                call->notes.found_lookups |= 1U << i;
                 tm_call_push_value(lua, &row);
             } else if (!str_is_null(key)) {
                 call->notes.missed_lookups |= 1U << i;
@@ -334,6 +335,37 @@ static int tm_pipeline_lookup(lua_State *lua)
     return 1;
 }
 
+/* A record with one field is named by its value, so that a script finds all
+ * keys that may be equal under one name. */
+static int tm_pipeline_key_name(lua_State *lua)
+{
+    struct tm_host *host = tm_host_of(lua);
+    bool is_table = lua_istable(lua, 1);
+    struct str key = is_table ? tm_call_read_value(lua, 1)
+                              : tm_call_read_key(lua, 1, "tm.key_name: key");
+    const struct key_member *only;
+    struct key_name name;
+
+    arena_reset(&host->scratch);
+    name = is_table
+               ? key_name_of(key, &host->scratch)
+               : key_name_read(&host->schemas.decoder, key, &host->scratch);
+    only = key_name_only_member(&name);
+    if (only != NULL) {
+        lua_pushlstring(lua, only->name.ptr, only->name.len);
+        lua_pushlstring(lua, only->field.ptr, only->field.len);
+        lua_pushboolean(lua, !str_is_null(key_name_value(&name)));
+        return 3;
+    }
+    key = str_is_null(name.text) ? key : name.text;
+    if (str_is_null(key)) {
+        lua_pushnil(lua);
+    } else {
+        lua_pushlstring(lua, key.ptr, key.len);
+    }
+    return 1;
+}
+
 static const struct tm_function pipeline_functions[] = {
     {"emit", tm_pipeline_emit, "(record: tidemark.Emit)",
      "Writes a record to a target of the pipeline. Only in processors."},
@@ -343,6 +375,10 @@ static const struct tm_function pipeline_functions[] = {
      "(topic: string, key: string|integer|table|nil): string?",
      "The key's latest value in a lookup topic; a table names a key that is a "
      "record. Only in processors."},
+    {"key_name", tm_pipeline_key_name,
+     "(key: string|integer|table|nil): string?, string?, boolean?",
+     "The name that equal keys share. For a record with one field: the name of "
+     "its value, the field, and whether the record also equals that value."},
 };
 
 const struct tm_module tm_pipeline = {

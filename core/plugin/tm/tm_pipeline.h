@@ -62,6 +62,7 @@ struct processor_notes {
     int64_t asked_due_ms; /* of the last tm.state.is_late(); 0: none */
     bool is_late; /* the script has named a time that the clock has passed */
     unsigned missed_lookups; /* a bit for each lookup that lacked a key */
+    unsigned found_lookups;  /* the same for those that had one */
     /* "to" or "lookup": that list lacks a topic that the script has named. */
     const char *lacking_list;
 };
