@@ -21,7 +21,7 @@ static const char records_declaration[] =
     "producer_epoch integer hidden, sequence integer hidden, "
     "leader_epoch integer hidden, codec text hidden, "
     "batch_offset integer hidden, batch_bytes integer hidden, "
-    "decoded text hidden, ";
+    "decoded text hidden, decoded_key text hidden, ";
 
 struct records_table {
     sqlite3_vtab table; /* first: SQLite's part */
@@ -400,13 +400,15 @@ static void records_of_batch(sqlite3_context *context,
 }
 
 static int records_of_consumers(struct records_cursor *cursor,
-                                sqlite3_context *context, struct str value)
+                                sqlite3_context *context, struct str value,
+                                bool is_key)
 {
     struct records_decoded_place place = {.source = cursor->options->source,
                                           .broker_id = cursor->remote_id,
                                           .topic = cursor->topic,
                                           .partition = cursor->partition,
                                           .offset = cursor->row->offset,
+                                          .is_key = is_key,
                                           .is_fetched = cursor->row ==
                                                         &cursor->fetch.row};
 
@@ -414,7 +416,7 @@ static int records_of_consumers(struct records_cursor *cursor,
         sqlite3_result_error(context, cursor->why.text, -1);
         return SQLITE_ERROR;
     }
-    if (cursor->options->watch != NULL) {
+    if (cursor->options->watch != NULL && !is_key) {
         decimal_watch_see(cursor->options->watch, value,
                           &cursor->decoded.schemas.decimals);
     }
@@ -465,7 +467,10 @@ static int records_of_record(struct records_cursor *cursor,
         break;
     case RECORDS_DECODED:
         records_note_read(cursor, "decoded");
-        return records_of_consumers(cursor, context, record->value);
+        return records_of_consumers(cursor, context, record->value, false);
+    case RECORDS_DECODED_KEY:
+        records_note_read(cursor, "decoded_key");
+        return records_of_consumers(cursor, context, record->key, true);
     default:
         records_headers(cursor, context, record);
         break;
@@ -496,6 +501,7 @@ static int records_column(sqlite3_vtab_cursor *it, sqlite3_context *context,
     case RECORDS_VALUE:
     case RECORDS_HEADERS:
     case RECORDS_DECODED:
+    case RECORDS_DECODED_KEY:
         return records_of_record(cursor, context, column);
     default:
         records_of_batch(context, cursor->row, column);

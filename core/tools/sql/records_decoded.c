@@ -211,6 +211,7 @@ enum err records_decoded_find(struct records_decoded *decoded,
                               struct str *value, struct why *why)
 {
     enum err err = ERR_NONE;
+    bool is_rendered;
 
     if (decoded->topic == NULL || strcmp(decoded->topic, place->topic) != 0) {
         records_decoded_fini(decoded);
@@ -222,12 +223,13 @@ enum err records_decoded_find(struct records_decoded *decoded,
         err = place->is_fetched ? ERR_NONE
                                 : decoded_ask(decoded, place, JSON_NONE, why);
     }
-    if (!err && !decoded->is_as_stored &&
+    is_rendered = !decoded->is_as_stored && !place->is_key;
+    if (!err && is_rendered &&
         (place->partition != decoded->partition ||
          place->offset < decoded->first || place->offset >= decoded->end)) {
         err = decoded_load(decoded, place, why);
     }
-    if (!err && !decoded->is_as_stored) {
+    if (!err && is_rendered) {
         err = decoded_search(decoded, place->offset, value, why);
     }
     if (!err) {

@@ -1,4 +1,5 @@
-/* records_decoded.h - values as consumers get them: the column records.decoded.
+/* records_decoded.h - keys and values as consumers get them: the columns
+ * `decoded_key` and `decoded` of records.
  *
  * If a topic has a codec or an on_fetch, a broker renders its batches (the verb
  * log.render), and the latest ones are kept here. Other topics cost one
@@ -27,17 +28,18 @@ struct records_decoded {
     size_t values_count;
 };
 
-/* A record. */
+/* The key or the value of a record. */
 struct records_decoded_place {
     const struct sql_source *source;
     int64_t broker_id; /* that has it; -1: the asked broker */
     const char *topic;
     int64_t partition;
     int64_t offset;
+    bool is_key;     /* serializers do not change keys */
     bool is_fetched; /* the serializers have run already */
 };
 
-/* value: the stored value; it becomes the consumers' value, which is valid
+/* value: the stored key or value; it becomes that of consumers, which is valid
  * until the next call. A value with a known schema id becomes JSON, and JSON
  * loses its prefix.
  * Errors: ERR_NOT_FOUND (the record was deleted meanwhile), ERR_CORRUPT, and

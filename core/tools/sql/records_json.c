@@ -1,9 +1,18 @@
 /* records_json.c - see records_json.h. */
 #include "tools/sql/records_json.h"
 
+#include "base/registry.h"
 #include "tools/sql/mistake.h"
 
 #include <sqlite3.h>
+
+static bool json_has_schema_id(sqlite3_stmt *query, int column)
+{
+    const char *bytes = sqlite3_column_blob(query, column);
+
+    return registry_has_prefix(
+        str_sub(bytes, (size_t)sqlite3_column_bytes(query, column)));
+}
 
 /* Names the first record at these positions that is not JSON. False: there is
  * none. */
@@ -11,17 +20,26 @@ static bool json_find(sqlite3 *db, const struct records_place *place,
                       const char *positions, struct why *why)
 {
     const char *column = place->column;
-    char *text = sqlite3_mprintf(
-        "select partition, \"offset\" from temp.records where topic = %Q and "
-        "%s and %s is not null and not json_valid(%s) limit 1",
-        place->topic, positions, column, column);
+    char *text =
+        sqlite3_mprintf("select partition, \"offset\", key from temp.records "
+                        "where topic = %Q and "
+                        "%s and %s is not null and not json_valid(%s) limit 1",
+                        place->topic, positions, column, column);
     sqlite3_stmt *query = NULL;
     bool is_found =
         text != NULL &&
         sqlite3_prepare_v2(db, text, -1, &query, NULL) == SQLITE_OK &&
         sqlite3_step(query) == SQLITE_ROW;
 
-    if (is_found) {
+    if (is_found && strcmp(column, "key") == 0 &&
+        json_has_schema_id(query, 2)) {
+        (void)why_set(why, ERR_INVALID,
+                      "malformed JSON: the key of topic \"%s\", partition %d, "
+                      "offset %lld begins with a schema id; read the column "
+                      "decoded_key, as in decoded_key ->> 'id'",
+                      place->topic, sqlite3_column_int(query, 0),
+                      sqlite3_column_int64(query, 1));
+    } else if (is_found) {
         (void)why_set(why, ERR_INVALID,
                       "malformed JSON: the %s of topic \"%s\", partition %d, "
                       "offset %lld is not JSON; skip such records, as in "

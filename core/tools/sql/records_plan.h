@@ -25,6 +25,7 @@ enum records_column {
     RECORDS_BATCH_OFFSET,
     RECORDS_BATCH_BYTES,
     RECORDS_DECODED,
+    RECORDS_DECODED_KEY,
     RECORDS_FIELD, /* the first column of records_fields.h */
 };
 

@@ -170,6 +170,10 @@ static struct term *select_records(struct rewrite *r, struct term *columns)
     (*last)->record = RECORDS_DECODED;
     (*last)->is_hidden = true;
     last = &(*last)->next;
+    (void)select_add(r, last, STR_LIT("decoded_key"), (struct type){0});
+    (*last)->record = RECORDS_DECODED_KEY;
+    (*last)->is_hidden = true;
+    last = &(*last)->next;
     (void)select_add(r, last, STR_LIT("codec"),
                      type_of_column("records", "codec", "text"));
     (*last)->is_hidden = true;
