@@ -409,6 +409,7 @@ static const struct args_command cli_table[] = {
               "  value.country=DE,FR     equals one of these\n"
               "  'value.total>=100'      at least; also >, <= and <\n"
               "  'value.country!=DE'     exists, and equals none of these\n"
+              "  key.id=7                a field of the key equals 7\n"
               "  key^=eu-                begins with\n"
               "  'value*=error'          contains\n"
               "  header.trace            exists; '!header.trace' does not\n"

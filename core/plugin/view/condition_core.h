@@ -14,6 +14,7 @@ enum condition_place {
     CONDITION_VALUE,        /* all of it, as bytes */
     CONDITION_JSON,         /* a field of the value */
     CONDITION_KEY_OR_VALUE, /* only in `--where`, and only with `contains` */
+    CONDITION_KEY_JSON,     /* a field of the key; only in `--where` */
 };
 
 /* A value that a field is compared with. */
@@ -49,6 +50,13 @@ struct condition_reader {
     const struct str *roles;
     int32_t roles_count;
 };
+
+/* Whether the field is in JSON, and so has a type. */
+static inline bool condition_has_path(const struct condition *condition)
+{
+    return condition->place == CONDITION_JSON ||
+           condition->place == CONDITION_KEY_JSON;
+}
 
 /* principal: "User:ann". roles: without "Role:". A reserved name such as
  * ANONYMOUS gives a reader without a name. */

@@ -65,6 +65,7 @@ static bool condition_take_field(const struct given *entry,
     struct str field = arena_str(entry->check->arena, entry->key);
     struct str header = condition_behind(field, STR_LIT("header."));
     struct str path = condition_behind(field, STR_LIT("value."));
+    struct str key_path = condition_behind(field, STR_LIT("key."));
     struct why why;
 
     out->field = field;
@@ -78,10 +79,10 @@ static bool condition_take_field(const struct given *entry,
         if (!text_is_utf8(header)) {
             given_refuse(entry, "the name of a header must be UTF-8");
         }
-    } else if (!str_is_null(path)) {
-        out->place = CONDITION_JSON;
-        out->name = path;
-        if (path_check(path, &why)) {
+    } else if (!str_is_null(path) || !str_is_null(key_path)) {
+        out->place = str_is_null(path) ? CONDITION_KEY_JSON : CONDITION_JSON;
+        out->name = str_is_null(path) ? key_path : path;
+        if (path_check(out->name, &why)) {
             given_refuse(entry, "%s", why.text);
         }
     } else {
@@ -163,7 +164,7 @@ static void condition_take_values(const struct given *given,
         struct given item = is_list ? given_entry(given, i) : *given;
 
         values[i] = condition_take_value(&item);
-        if (out->place != CONDITION_JSON) {
+        if (!condition_has_path(out)) {
             values[i].kind = JSONSCAN_TEXT;
         }
     }
@@ -253,7 +254,7 @@ static void condition_take_test(const struct given *test, struct condition *out)
 /* A decimal can lie between "200" and "1000", although no text does. */
 static bool condition_is_decimal_range(const struct condition *c)
 {
-    return c->place == CONDITION_JSON && decimal_is_valid(c->min.text) &&
+    return condition_has_path(c) && decimal_is_valid(c->min.text) &&
            decimal_is_valid(c->max.text) &&
            decimal_compare(c->min.text, c->max.text) <= 0;
 }

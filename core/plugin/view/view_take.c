@@ -99,6 +99,11 @@ static void view_take_where(const struct given *given, struct where *out)
         struct given entry = given_entry(given, i);
 
         conditions[i] = condition_take(&entry);
+        if (conditions[i].place == CONDITION_KEY_JSON) {
+            given_refuse(&entry,
+                         "only `consume --where` can test a field of the key: "
+                         "test the whole key, or a field of the value");
+        }
     }
     if (!check->is_wrong) {
         *out = where_compile(conditions, count, check->arena);

@@ -6,6 +6,7 @@
  */
 #include "plugin/view/where_core.h"
 
+#include "base/array.h"
 #include "base/jsonpath.h"
 #include "base/must.h"
 #include "plugin/format/json_decimals.h"
@@ -48,6 +49,30 @@ static struct condition where_for_decimals(const struct condition *c,
     return out;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the copies are not about the key
+static const struct where *where_compile_key(const struct where *where,
+                                             struct arena *arena)
+{
+    struct condition *copies = NULL;
+    struct where *of_key = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < where->count; i++) {
+        if (where->conditions[i].place == CONDITION_KEY_JSON) {
+            struct condition *copy = ARRAY_PUSH_LEAN(arena, copies, count);
+
+            *copy = where->conditions[i];
+            copy->place = CONDITION_JSON;
+        }
+    }
+    if (count > 0) {
+        of_key = ARENA_NEW(arena, struct where);
+        *of_key = where_compile(copies, count, arena);
+    }
+    return of_key;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): see where_compile_key()
 struct where where_compile(const struct condition *conditions, size_t count,
                            struct arena *arena)
 {
@@ -69,6 +94,7 @@ struct where where_compile(const struct condition *conditions, size_t count,
             where.required_count += !c->must_be_missing;
         }
     }
+    where.of_key = where_compile_key(&where, arena);
     return where;
 }
 
@@ -250,6 +276,15 @@ static bool where_json_passes(const struct where *where, struct str value,
         }
     }
     return true;
+}
+
+bool where_matches_key_fields(const struct where *where, struct str key,
+                              const struct json_decimals *decimals,
+                              const struct condition_reader *reader)
+{
+    return where->of_key == NULL ||
+           where_matches_decoded(where->of_key, &(struct record){.value = key},
+                                 decimals, reader);
 }
 
 bool where_matches(const struct where *where, const struct record *record,

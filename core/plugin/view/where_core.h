@@ -24,6 +24,8 @@ struct where {
     const struct where_link *links; /* the conditions of these paths */
     bool has_quotes;                /* in a path */
     bool has_legacy_fields;         /* it finds no names with dots */
+    /* Tests the key as a value. NULL: no condition names a field of it. */
+    const struct where *of_key;
 };
 
 /* conditions: checked; borrowed for as long as the result lives, which is in
@@ -40,6 +42,11 @@ bool where_matches_decoded(const struct where *where,
                            const struct record *record,
                            const struct json_decimals *decimals,
                            const struct condition_reader *reader);
+/* Whether the conditions on fields of the key hold. Only this function tests
+ * them. key: decoded; may be null. */
+bool where_matches_key_fields(const struct where *where, struct str key,
+                              const struct json_decimals *decimals,
+                              const struct condition_reader *reader);
 /* Whether the conditions on the key and the headers hold. */
 bool where_matches_key_and_headers(const struct where *where,
                                    const struct record *record,

@@ -2,7 +2,9 @@
 #include "plugin/view/where_miss.h"
 
 #include "base/jsonpath.h"
+#include "base/registry.h"
 #include "plugin/format/json_decimals.h"
+#include "plugin/tm/key_name_core.h"
 
 /* Later records are only counted, so that a long search keeps its speed. */
 enum { WHERE_MISS_RECORDS_MAX = 10000 };
@@ -25,9 +27,12 @@ static void where_miss_begin(struct where_miss *miss)
 
     miss->clues = arena_array(arena, miss->where->count, sizeof(*miss->clues));
     for (size_t i = 0; i < miss->where->count; i++) {
-        const struct condition *c = &miss->where->conditions[i];
+        struct condition *c = ARENA_NEW(arena, struct condition);
         struct condition *exists = ARENA_NEW(arena, struct condition);
 
+        *c = miss->where->conditions[i];
+        /* Such a clue gets the key in place of the value. */
+        c->place = condition_has_path(c) ? CONDITION_JSON : c->place;
         *exists = (struct condition){
             .place = c->place, .name = c->name, .must_exist = true};
         miss->clues[i] =
@@ -78,23 +83,71 @@ static void where_miss_examine(struct where_clue *clue,
     }
 }
 
-bool where_miss_test(struct where_miss *miss, const struct record *record,
-                     const struct json_decimals *decimals)
+/* The key that conditions test. If a list such as key=7 has the value of a
+ * registered key, that value stands for the key's bytes. */
+static struct str where_miss_key(const struct where *where,
+                                 const struct where_record *in,
+                                 struct arena *arena)
 {
-    bool matches = where_matches_decoded(miss->where, record, decimals,
-                                         &where_miss_reader);
+    struct str key = in->fetched->key;
 
-    miss->has_match |= matches;
-    if (miss->has_match || ++miss->count > WHERE_MISS_RECORDS_MAX) {
-        return matches;
+    for (size_t i = 0; registry_has_prefix(key) &&
+                       in->decoded->key.ptr != key.ptr && i < where->count;
+         i++) {
+        const struct condition *c = &where->conditions[i];
+        const struct condition list = {.values = c->values,
+                                       .values_count = c->values_count};
+
+        if (c->place == CONDITION_KEY && c->values_count > 0) {
+            struct key_name name = key_name_of(in->decoded->key, arena);
+            struct str value;
+
+            name.is_registered = true;
+            value = key_name_value(&name);
+            if (!str_is_null(value) &&
+                condition_passes_bytes(&list, value, &where_miss_reader)) {
+                return value;
+            }
+        }
     }
+    return key;
+}
+
+static void where_miss_note(struct where_miss *miss,
+                            const struct record *tested,
+                            const struct where_record *in)
+{
+    const struct record key = {.value = in->decoded->key};
+
     if (miss->clues == NULL) {
         where_miss_begin(miss);
     }
     for (size_t i = 0; i < miss->where->count; i++) {
-        where_miss_examine(&miss->clues[i], record, decimals);
+        bool is_key = miss->where->conditions[i].place == CONDITION_KEY_JSON;
+
+        where_miss_examine(&miss->clues[i], is_key ? &key : tested,
+                           is_key ? in->key_decimals : in->decimals);
     }
-    return false;
+}
+
+bool where_miss_test(struct where_miss *miss, const struct where_record *in)
+{
+    struct record tested = *in->fetched;
+    struct arena scratch = {0};
+    bool matches;
+
+    tested.key = where_miss_key(miss->where, in, &scratch);
+    tested.value = in->decoded->value;
+    matches = where_matches_key_fields(miss->where, in->decoded->key,
+                                       in->key_decimals, &where_miss_reader) &&
+              where_matches_decoded(miss->where, &tested, in->decimals,
+                                    &where_miss_reader);
+    miss->has_match |= matches;
+    if (!miss->has_match && ++miss->count <= WHERE_MISS_RECORDS_MAX) {
+        where_miss_note(miss, &tested, in);
+    }
+    arena_reset(&scratch);
+    return matches;
 }
 
 /* Whether the condition's field or one of its texts contains the part. */
@@ -153,9 +206,9 @@ static struct str where_miss_cause(const struct where_clue *clue,
             STR_ARG(c->contains));
     }
     if (!clue->has_field && bytes > 0) {
-        return arena_printf(arena,
-                            "an array needs an index, as in value.%.*s.0%.*s",
-                            (int)bytes, c->name.ptr, (int)(c->name.len - bytes),
+        return arena_printf(arena, "an array needs an index, as in %.*s.0%.*s",
+                            (int)(c->field.len - c->name.len + bytes),
+                            c->field.ptr, (int)(c->name.len - bytes),
                             c->name.ptr + bytes);
     }
     if (!clue->has_field && !c->must_be_missing) {

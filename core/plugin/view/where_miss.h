@@ -1,4 +1,5 @@
-/* where_miss.h - finds the likely cause when `--where` matches no record. */
+/* where_miss.h - tests records for `--where`, and finds the likely cause when
+ * none matches. */
 #ifndef VIEW_WHERE_MISS_H
 #define VIEW_WHERE_MISS_H
 
@@ -13,10 +14,17 @@ struct where_miss {
     struct arena arena;
 };
 
-/* where_matches_decoded() for a reader without a name. Until the first match,
- * it also notes why records fail. */
-bool where_miss_test(struct where_miss *miss, const struct record *record,
-                     const struct json_decimals *decimals);
+/* A record as it was fetched, and with the JSON of its key and value. */
+struct where_record {
+    const struct record *fetched;
+    const struct record *decoded;
+    const struct json_decimals *key_decimals;
+    const struct json_decimals *decimals;
+};
+
+/* Whether all conditions hold for a reader without a name. Until the first
+ * match, it also notes why records fail. */
+bool where_miss_test(struct where_miss *miss, const struct where_record *in);
 /* The likely cause, valid until where_miss_fini(). Null if a record has
  * matched, or none was tested. */
 struct str where_miss_explain(struct where_miss *miss);

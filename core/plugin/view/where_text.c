@@ -214,11 +214,11 @@ static enum err where_text_take_entry(struct where_text *t, struct str *field,
                                       struct value *out)
 {
     bool is_negated = where_text_skip(t, "!");
-    struct str json = STR_LIT("value.");
+    struct where_text start = *t;
 
-    *field = where_text_take_field(t);
     t->is_json =
-        field->len > json.len && memcmp(field->ptr, json.ptr, json.len) == 0;
+        where_text_skip(&start, "value.") || where_text_skip(&start, "key.");
+    *field = where_text_take_field(t);
     if (t->rest.len == 0) {
         *out = where_text_table(t, VALUE_MAP, 1);
         where_text_add(out, "exists",
@@ -257,7 +257,8 @@ static bool where_text_has_field(struct where_text t)
     struct str field;
 
     if (where_text_skip(&t, "!") || where_text_skip(&t, "value.") ||
-        where_text_skip(&t, "header.") || where_text_skip(&t, "headers.")) {
+        where_text_skip(&t, "key.") || where_text_skip(&t, "header.") ||
+        where_text_skip(&t, "headers.")) {
         return true;
     }
     field = where_text_take_field(&t);
@@ -270,11 +271,12 @@ static enum err where_text_take_search(struct where_text *t, struct str *field,
 {
     if (t->rest.len == 0 ||
         (t->rest.ptr[0] != '"' && strpbrk(t->rest.ptr, "=<>") != NULL)) {
-        return why_set(t->why, ERR_INVALID,
-                       "unknown field: use key, value, header.NAME or "
-                       "value.PATH, such as \"value.country\"; to search for "
-                       "this text, put it in double quotes%s",
-                       lookalike_remark(t->arena, where_text_take_field(t)));
+        return why_set(
+            t->why, ERR_INVALID,
+            "unknown field: use key, key.PATH, value, header.NAME or "
+            "value.PATH, such as \"value.country\"; to search for "
+            "this text, put it in double quotes%s",
+            lookalike_remark(t->arena, where_text_take_field(t)));
     }
     *field = STR_LIT("value");
     return where_text_take_values(t, &(struct where_sign){.test = "contains"},

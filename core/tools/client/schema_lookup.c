@@ -208,6 +208,7 @@ struct record schema_lookup_decode(struct schema_lookup *lookup,
 
     arena_reset(&lookup->arena);
     decoded.key = lookup_json(lookup, record->key);
+    lookup->key_decimals = lookup->decimals;
     decoded.value = lookup_json(lookup, record->value);
     return decoded;
 }

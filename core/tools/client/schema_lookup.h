@@ -30,6 +30,7 @@ struct schema_lookup {
     struct why why;
     bool has_given_up; /* at the first question; why has the reason */
     struct json_decimals decimals; /* of the last decoded value */
+    struct json_decimals key_decimals;
     /* private from here on */
     int64_t seen_fetches;
     bool is_fresh;

@@ -26,8 +26,10 @@ static bool page_take(void *arg, const struct receiver_record *in)
     struct page_search *search = arg;
     struct page *page = search->page;
     struct merge_row *row;
-    struct record tested = *in->record;
     struct record decoded;
+    const struct where_record tested = {in->record, &decoded,
+                                        &page->schemas->key_decimals,
+                                        &page->schemas->decimals};
     struct str line;
 
     if (!merge_see(&search->merge, in->partition, in->offset,
@@ -36,8 +38,7 @@ static bool page_take(void *arg, const struct receiver_record *in)
     }
     page->searched_count++;
     decoded = schema_lookup_decode(page->schemas, in->record);
-    tested.value = decoded.value;
-    if (!where_miss_test(page->filter, &tested, &page->schemas->decimals)) {
+    if (!where_miss_test(page->filter, &tested)) {
         return true;
     }
     must(fseeko(search->line.out, 0, SEEK_SET) == 0);

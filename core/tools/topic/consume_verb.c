@@ -142,15 +142,16 @@ static bool consume_take(void *arg, const struct receiver_record *in)
 {
     struct consume_job *job = arg;
     struct record decoded = schema_lookup_decode(&job->schemas, in->record);
-    struct record tested = *in->record;
+    const struct where_record tested = {in->record, &decoded,
+                                        &job->schemas.key_decimals,
+                                        &job->schemas.decimals};
 
     if (job->schemas.err) {
         job->failed = true;
         return false;
     }
     job->uncommitted = true;
-    tested.value = decoded.value;
-    if (!where_miss_test(&job->miss, &tested, &job->schemas.decimals)) {
+    if (!where_miss_test(&job->miss, &tested)) {
         return !client_stop;
     }
     if (job->json) {

@@ -184,7 +184,7 @@ static void a_wrong_condition_refuses_the_view(void **state)
         {"['headers.a'] = 1", "did you mean \"header.a\"?"},
         {"['header.'] = 1", "unknown field"},
         {"['header.\\xff'] = 1", "must be UTF-8"},
-        {"['key.id'] = 1", "unknown field"},
+        {"['key.id'] = 1", "only `consume --where` can test"},
         {"['value.'] = 1", "one dot"},
         {"value = { country = 'DE' }", "written as [\"value.customer.id\"]"},
         {"value = { exists = false }", "name a field"},

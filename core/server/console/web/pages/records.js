@@ -20,6 +20,7 @@ const CONDITIONS = [
   ["value.country=DE,FR", "A field of a JSON value equals one of these"],
   ["value.country!=DE", "Exists, and has another value"],
   ["value.total>100", "Above; also >=, < and <="],
+  ["key.id=7", "A field of a JSON, Avro or Protobuf key"],
   ["key^=eu-", "Begins with"],
   ["value*=error", "Contains"],
   ["header.trace", "Exists; !header.trace does not"],
