@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "config/trial/plan_formats.h"
 #include "config/trial/plan_leaks.h"
+#include "config/trial/plan_unmatched.h"
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
 #include "plugin/host/stray_core.h"
@@ -58,6 +59,10 @@ struct probe {
     struct target_format formats[PIPELINE_TARGETS_MAX];
     struct lookup_table *loading; /* the lookup that is being read */
     unsigned partial_lookups;     /* a bit for each */
+    struct unmatched_side source_sides[PIPELINE_SOURCES_MAX];
+    struct unmatched_side lookup_sides[PIPELINE_LOOKUPS_MAX];
+    struct unmatched_side *side; /* of the topic that is being read */
+    struct decoder decoder;      /* the same */
     struct store *state;
     size_t state_bytes_max; /* with the shares of the sources so far */
     struct leaks leaks;
@@ -197,6 +202,12 @@ static bool probe_count(struct probe *probe,
         probe_add_faults(probe, &probe->certain, result, is_timer,
                          lacks_row || is_timer || result->notes.has_read_state);
     }
+    for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
+        struct unmatched_side *side = &probe->lookup_sides[i];
+
+        side->calls += (result->notes.missed_lookups & 1U << i) != 0;
+        side->has_match |= (result->notes.found_lookups & 1U << i) != 0;
+    }
     for (int32_t i = 0; i < result->emits_count; i++) {
         probe->out->emitted[result->emits[i].target]++;
         plan_formats_count(&probe->formats[result->emits[i].target],
@@ -260,6 +271,9 @@ static bool probe_take_record(struct look_feed *feed,
     }
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
+    probe->side->calls += result.outcome == PROCESSOR_DONE;
+    unmatched_see_key(probe->side, &probe->decoder, input->record->key,
+                      probe->arena);
     probe_note_order(
         &probe->order, input,
         result.notes.asked_due_ms > 0
@@ -323,6 +337,8 @@ static bool probe_take_row(struct look_feed *feed,
 
     if (!str_is_null(input->record->key)) {
         leaks_take_input(&probe->leaks, input->record);
+        unmatched_see_key(probe->side, &probe->loading->decoder,
+                          input->record->key, probe->arena);
         lookup_table_load(
             probe->loading,
             &(struct lookup_row){input->record->key, input->record->value,
@@ -342,6 +358,8 @@ static void probe_load_lookup(struct probe *probe, int32_t place,
     bool is_partial = false;
 
     probe->loading = lookup_table_new(decoder);
+    probe->side = &probe->lookup_sides[place];
+    probe->side->topic = name;
     if (used != NULL) {
         feed->take = probe_take_row;
         leaks_begin_input(&probe->leaks, name);
@@ -475,6 +493,28 @@ static void probe_warn_of_lacking(const struct probe *probe,
     }
 }
 
+static void probe_warn_of_unmatched(const struct probe *probe,
+                                    struct plan_item *item)
+{
+    const struct unmatched_join join = {
+        .sources = probe->source_sides,
+        .is_by_key = probe->plugin.asked.count == 0,
+        .is_partial = probe->lacks_records || probe->is_stopped,
+        .may_quote = probe->may_quote};
+
+    if (plugin_program_manifest(probe->plugin.program)->nests_sources &&
+        probe->pipeline->sources_count == 2 && probe->out->emitted[0] == 0) {
+        unmatched_warn_of_join(&join, item, probe->arena);
+    }
+    for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
+        if ((probe->partial_lookups & 1U << i) == 0 &&
+            lookup_table_bytes(probe->lookups[i].rows) > 0) {
+            unmatched_warn_of_lookup(&probe->lookup_sides[i], probe->may_quote,
+                                     item, probe->arena);
+        }
+    }
+}
+
 static void probe_report(struct probe *probe, struct plan_item *item,
                          bool has_named_topic)
 {
@@ -519,6 +559,7 @@ static void probe_report(struct probe *probe, struct plan_item *item,
     if (pipeline_asks_late(probe->pipeline)) {
         probe_warn_of_lacking(probe, item);
     }
+    probe_warn_of_unmatched(probe, item);
     leaks_warn(&probe->leaks, &probe->plugin, item, arena);
     plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
 }
@@ -540,7 +581,9 @@ static void probe_feed_sources(struct probe *probe,
             continue;
         }
         sample->context.topic = name;
-        sample->context.decoder =
+        probe->side = &probe->source_sides[i];
+        probe->side->topic = name;
+        probe->decoder = sample->context.decoder =
             plan_look_decoder(feed->look, inputs->sources[i]->topic->name);
         leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, inputs->sources[i], name);
