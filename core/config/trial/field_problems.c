@@ -225,7 +225,7 @@ static void review_take_trial(void *arg, const struct look_plugin *plugin,
         map_find(&f->owners, str_sub(&address, sizeof(address)));
     const char *name;
 
-    if (owner == NULL || records == 0) {
+    if (owner == NULL) {
         return;
     }
     name = arena_printf(f->arena, "%s: the %s %.*s", owner,

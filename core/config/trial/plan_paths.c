@@ -378,7 +378,7 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                                int32_t records, struct plan_item *item,
                                struct arena *arena)
 {
-    if (plugin->look != NULL && plugin->look->watch_paths != NULL) {
+    if (records > 0 && plugin->look->watch_paths != NULL) {
         plugin->look->watch_paths(plugin->look->watch_arg, plugin, records);
         return;
     }

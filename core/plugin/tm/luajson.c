@@ -5,6 +5,7 @@
 #include "base/jsonscan.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/asked.h"
+#include "plugin/tm/tm.h"
 #include <lauxlib.h>
 
 struct luajson_decoder {

@@ -15,7 +15,8 @@ JOIN = "{ 'join', by = 'patient' }"
 
 
 def masked(*paths, exempt="", on="fetch"):
-    return (f"{{ serializers = {{ {{ 'redact', on = '{on}', except = {{ {exempt} }},"
+    return (f"{{ serializers = {{ {{ 'redact', on = '{on}',"
+            f" except = {{ {exempt} }},"
             f" mask = {{ {json.dumps(paths)[1:-1]} }} }} }} }}")
 
 
@@ -37,20 +38,26 @@ def op(tmp_path, start_broker):
 
 
 def test_a_plugin_may_not_decide_by_a_field_that_it_gets_masked(op):
-    assert ('join decides by "patient" (option by), but a masks "patient", so it gets '
-            "the same value for all records: choose a field without a mask, or "
+    assert ('join decides by "patient" (option by), but a masks "patient", '
+            "so it gets the same value for all records: choose a field "
+            "without a mask, or "
             'add "User:tidemark.pipeline.p" to the mask\'s `except`'
             ) in plan(op, config(), 1)
     view = """views = { v = { from = "b", serializers = {
       { "redact", on = "fetch", mask = { "who" } } } } }"""
     for text, reason in [
-        (config("{ 'join', by = { 'patient.id', 'id' } }"), 'a masks "patient"'),
+        (config("{ 'join', by = { 'patient.id', 'id' } }"),
+         'a masks "patient"'),
         (config("{ 'join', by = '$.patient[0]' }"), 'a masks "patient"'),
-        (config("{ 'window', sum = 'patient' }", sources="'a'"), "(option sum)"),
-        (config(a=masked("patient", on="produce")), 'give the mask on = "fetch"'),
-        (config("{ 'window', by = 'who' }", sources="'v'", more=view), "v masks"),
-        (config("{ 'join', by = 'id' }", a=masked("ward"), more="""pipelines.q = {
-           from = "out", to = "sums", processor = { "window", by = "a.ward" } }"""),
+        (config("{ 'window', sum = 'patient' }", sources="'a'"),
+         "(option sum)"),
+        (config(a=masked("patient", on="produce")),
+         'give the mask on = "fetch"'),
+        (config("{ 'window', by = 'who' }", sources="'v'", more=view),
+         "v masks"),
+        (config("{ 'join', by = 'id' }", a=masked("ward"), more="""
+           pipelines.q = { from = "out", to = "sums",
+             processor = { "window", by = "a.ward" } }"""),
          '"ward", so it gets the same value for all records: choose a field '
          'without a mask, or add "User:tidemark.pipeline.p"')]:
         assert reason in plan(op, text, 1)
@@ -79,7 +86,7 @@ def test_a_new_mask_may_not_blind_a_running_plugin(op):
         config("{ 'join', by = 'patient', within = '2h' }"))
 
 
-def test_a_start_refuses_the_pipeline_and_warns_of_the_partitioner(tmp_path, start_broker):
+def test_a_start_leaves_the_pipeline_out(tmp_path, start_broker):
     site = Site(tmp_path).start(start_broker, config(more=f"""
       topics.t = {masked("id", on="produce")}
       topics.t.partitioner = {{ "by-field", field = "id" }}"""))
@@ -106,8 +113,8 @@ def test_a_masked_field_that_becomes_a_key_gets_a_warning(start_secure):  # noqa
     assert "keys of" not in secure.run("doctor")
     assert f"User:ann {warning}ids (a -> pipeline p -> out -> ids)" in allow(
         "ann", "ids")
-    assert f"User:bob {warning}out (a -> pipeline p -> out): no mask hides a key" in (
-        allow("bob", "out"))
+    assert (f"User:bob {warning}out (a -> pipeline p -> out): no mask hides a "
+            "key") in allow("bob", "out")
     assert f"User:bob {warning}out" in " ".join(secure.run("doctor").split())
     assert "keys of" not in apply(config("{ 'join', by = 'id' }", a=source))
     assert f"User:bob {warning}out" in apply(
@@ -123,8 +130,8 @@ def test_a_start_warns_of_such_a_key(tmp_path, start_broker):
 
 
 def test_a_mask_of_a_part_of_a_name_hides_nothing(op):
-    text = f"""topics = {{ ["lab.a"] = {masked("patient", exempt=EXEMPT)}, b = {{}},
-        out = %s }}
+    text = f"""topics = {{ ["lab.a"] = {masked("patient", exempt=EXEMPT)},
+        b = {{}}, out = %s }}
       pipelines = {{ p = {{ from = {{ "lab.a", "b" }}, to = "out",
         processor = "join" }} }}"""
     assert "of lab.a in out (" in plan(op, text % masked("lab"), 2)
@@ -134,10 +141,12 @@ def test_a_mask_of_a_part_of_a_name_hides_nothing(op):
 @pytest.mark.parametrize("key,error", [
     ("path_options = { 'bye' }", 'path_options: "bye" is not an option'),
     ("key_options = 'by'", "key_options: expected a list of options"),
-    ("kind = 'partitioner', state_options = { 'by' }", "belongs to a processor")])
+    ("kind = 'partitioner', state_options = { 'by' }",
+     "belongs to a processor")])
 def test_a_manifest_names_its_own_options(op, key, error):
     (op.path / "plugins/own.lua").write_text(f"""return {{ api = 1, {key},
-      options = {{ by = {{ type = "string" }} }}, partition = function() end }}""")
+      options = {{ by = {{ type = "string" }} }},
+      partition = function() end }}""")
     assert error in plan(op, "topics = { t = { partitioner = 'own' } }", 1)
 
 

@@ -18,7 +18,8 @@ LAB = """topics = { ["lab.samples"] = {}, ["lab.results"] = {}, reports = {},
       processor = { "join", by = "id", grace = "1h" } },
     add = { from = "reports", to = "costs", processor = { "window", size = "1h",
       grace = "1h", by = '%s', sum = "lab.results.cost" } } }"""
-OLD = """topics = { t = { partitions = 4, partitioner = { "by-field", field = '%s' } } }
+OLD = """topics = { t = { partitions = 4,
+    partitioner = { "by-field", field = '%s' } } }
   views = {
     one = { from = "t", where = { ['value.%s'] = "x" } },
     part = { from = "t", select = { '%s' } },
@@ -27,7 +28,8 @@ RECORD = '{"a.b":"x","c":{"d":1}}'
 
 
 def doctor(op):
-    return [row["text"] for row in op.rows("doctor") if row["check"] == "fields"]
+    return [row["text"] for row in op.rows("doctor")
+            if row["check"] == "fields"]
 
 
 @pytest.fixture
@@ -40,9 +42,10 @@ def op(tmp_path, start_broker):
 def test_a_window_reads_the_join_of_topics_with_dots(op, path):
     assert "warning" not in op.apply(LAB.replace(
         "'%s'", f"[[{path}]]"))
-    for topic, more in ("lab.samples", {"ward": "w1"}), ("lab.results", {"cost": 5}):
-        op.send(topic, *({"value": json.dumps({"id": n, **more}), "timestamp": n}
-                         for n in range(1, 4)), partition=0)
+    for topic, more in [("lab.samples", {"ward": "w1"}),
+                        ("lab.results", {"cost": 5})]:
+        op.send(topic, *({"value": json.dumps({"id": n, **more}),
+                          "timestamp": n} for n in range(1, 4)), partition=0)
     [row] = op.read("costs", 1)
     assert (row["key"], json.loads(row["value"])["sum"]) == ("w1", 15)
     assert doctor(op) == []
@@ -65,24 +68,27 @@ def test_doctor_names_a_path_that_a_plugin_never_finds(op):
     op.send("t", record)
     op.send("u", record)
     of_options = [
-        'pipeline "p": the processor window reads "totl", but finds it in 0 of %s',
-        'topic "u": the partitioner by-field reads "custmer", but finds it in 0 of '
-        "1 recent record"]
+        'pipeline "p": the processor window reads "totl", but finds it in 0 '
+        "of %s",
+        'topic "u": the partitioner by-field reads "custmer", but finds it in '
+        "0 of 1 recent record"]
     assert doctor(op) == [of_options[0] % "1 recent record", of_options[1]]
     op.send("t", *[record] * 19)
     many = "20 recent records"
+    never = f"but finds it in 0 of {many}"
     assert doctor(op) == [
         of_options[0] % many,
-        f'topic "t": the partitioner own reads "rgion", but finds it in 0 of {many}',
+        f'topic "t": the partitioner own reads "rgion", {never}',
         of_options[1],
-        f'view "v": the serializer filter reads "knd", but finds it in 0 of {many}']
+        f'view "v": the serializer filter reads "knd", {never}']
     op.send("t", '{"id":1,"totl":2,"rgion":1,"knd":1,"secret":"s"}')
     assert doctor(op) == of_options[1:]
 
 
 def test_an_upgrade_moves_no_key_and_widens_no_view(tmp_path, start_broker):
     config = tmp_path / "broker.lua"
-    config.write_text("cluster = { max_feature_level = 10 }\n" + OLD % (("a.b",) * 3))
+    config.write_text("cluster = { max_feature_level = 10 }\n"
+                      + OLD % (("a.b",) * 3))
     broker = start_broker(CONFIG=str(config))
     op = Operator(tmp_path, broker.dir())
 
@@ -90,11 +96,13 @@ def test_an_upgrade_moves_no_key_and_widens_no_view(tmp_path, start_broker):
         before = op.read("t")
         op.send("t", RECORD, partition=3)
         [row] = [row for row in op.read("t") if row not in before]
-        return (row["partition"], bool(op.values("one")), set(op.values("part")),
+        return (row["partition"], bool(op.values("one")),
+                set(op.values("part")),
                 len(op.values("plain")) == len(before) + 1)
 
     def count_legacy():
-        return op.rows("sql", """select (select sum(legacy_fields) from topics) +
+        return op.rows("sql", """select
+          (select sum(legacy_fields) from topics) +
           (select sum(legacy_fields) from plugin_attachments) as n""")[0]["n"]
 
     def restart(text):

@@ -104,7 +104,8 @@ def leaves(value, path=""):
     if isinstance(value, str):
         return [(path[1:], value)]
     pairs = enumerate(value) if isinstance(value, list) else value.items()
-    return [leaf for name, part in pairs for leaf in leaves(part, f"{path}.{name}")]
+    return [leaf for name, part in pairs
+            for leaf in leaves(part, f"{path}.{name}")]
 
 
 def has_dotted_name(value, path):
@@ -144,7 +145,8 @@ def draw(luck):
             [type(found) for found in find_all(value, path)] in ([], [str])
             for path in paths)]
         if len(values) > 20 and all(
-                any(find_all(value, path) for value in values) for path in paths):
+                any(find_all(value, path) for value in values)
+                for path in paths):
             return shape, paths, values
 
 
@@ -187,7 +189,8 @@ def check_path(op, n, path, wanted):
     assert texts_in(op, f"select{n}") == [{text} - {None} for text in wanted]
     assert not any(text in shown for text, shown in
                    zip(wanted, texts_in(op, f"masked{n}"), strict=True))
-    places = {int(row["key"]): row["partition"] for row in op.read(f"placed{n}")}
+    places = {int(row["key"]): row["partition"]
+              for row in op.read(f"placed{n}")}
     assert places == {
         offset: java_partition(text.encode(), PARTITIONS) if text else 0
         for offset, text in enumerate(wanted)}
@@ -200,8 +203,8 @@ def test_each_reader_finds_the_same_value(tmp_path, start_broker, form, seed):
     op = Operator(tmp_path, broker.dir())
     clients = Clients(broker.bootstrap, Registry(broker.log).url)
     shape, paths, values = draw(random.Random(f"{form} {seed}"))
-    wanted = {path: [next(iter(find_all(value, path)), None) for value in values]
-              for path in paths}
+    wanted = {path: [next(iter(find_all(value, path)), None)
+                     for value in values] for path in paths}
     op.apply(declare(paths, wanted), reader=READER)
     write = serializer(form, shape, clients, tmp_path)
     for topic in "src", *(f"placed{n}" for n in range(PATHS)):
@@ -216,10 +219,12 @@ def test_each_reader_finds_the_same_value(tmp_path, start_broker, form, seed):
 
 
 OWN_SCHEMA = """local reader, schema
-return { api = 1, options = { form = { type = "string" }, text = { type = "string" } },
+return { api = 1,
+  options = { form = { type = "string" }, text = { type = "string" } },
   init = function(options)
     reader = tm[options.form]
-    schema = reader.schema(options.text, options.form == "protobuf" and "M" or nil)
+    schema = reader.schema(options.text,
+      options.form == "protobuf" and "M" or nil)
   end,
   on_produce = function(record)
     local is_good, value = pcall(reader.get, schema, record.value, record.key)
@@ -228,7 +233,7 @@ return { api = 1, options = { form = { type = "string" }, text = { type = "strin
 
 
 @pytest.mark.parametrize("form", ["avro", "protobuf"])
-def test_a_schema_of_the_plugin_finds_keys_with_dots(tmp_path, start_broker, form):
+def test_an_own_schema_finds_keys_with_dots(tmp_path, start_broker, form):
     broker = start_broker(**LISTENER)
     op = Operator(tmp_path, broker.dir())
     clients = Clients(broker.bootstrap, Registry(broker.log).url)
@@ -245,7 +250,8 @@ def test_a_schema_of_the_plugin_finds_keys_with_dots(tmp_path, start_broker, for
         data = json_format.ParseDict(
             value, formats.message_class(file, "M")()).SerializeToString()
     op.apply(f"""topics = {{ t = {{ partitions = 1, serializers = {{
-      {{ "own", form = "{form}", text = include "{file}" }} }} }} }}""", own=OWN_SCHEMA)
+      {{ "own", form = "{form}", text = include "{file}" }} }} }} }}""",
+             own=OWN_SCHEMA)
     cases = {"a.x.y": "1", 'a."x.y"': "1", "a.x": "2", "a.x.z": "nil",
              'b."x.y".c': "3", "b.x.y.c": "refused"}
     for path in cases:
@@ -280,7 +286,8 @@ def test_a_plan_knows_what_redact_hides(tmp_path, start_broker, seed):
     for n, (_, path) in enumerate(cases):
         op.send(f"t{n}", json.dumps(value))
         stored = json.loads(op.values(f"t{n}")[0])
-        hidden |= {n} if find_all(stored, path) != find_all(value, path) else set()
+        if find_all(stored, path) != find_all(value, path):
+            hidden.add(n)
     (op.path / "config.lua").write_text(
         config("partitioner = { 'by-field', field = '%(path)s' },"))
     warned = {int(n) for n in re.findall(
