@@ -889,6 +889,35 @@ def test_waiting_rows_and_windows_survive_an_upgrade(new_cluster, tmp_path):
         f'{{"id":{n},"x":null}}': 1 + (n == 2) for n in (1, 2, 4, 5, 6)}
 
 
+@only_if(8 <= OLD < 11)
+def test_a_released_partitioner_and_view_keep_their_fields(new_cluster,
+                                                           tmp_path):
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    node, = cluster
+    node.program = RELEASED
+    op = Operator(tmp_path, node.start().data)
+    (tmp_path / "config.lua").write_text("""
+      topics = { t = { partitions = 4,
+        partitioner = { "by-field", field = "a.b" } } }
+      views = { v = { from = "t", where = { ["value.a.b"] = "x" } } }""")
+    subprocess.run([RELEASED, "apply", "--yes", "--data", node.data],
+                   cwd=tmp_path, check=True, timeout=120)
+    node.stop()
+    node.program = PROGRAM
+    node.start()
+    until("level 11", lambda: "legacy_fields" in op.rows(
+        "sql", "select * from topics")[0])
+    op.send("t", *({"key": "k", "value": value}
+                   for value in ('{"a.b":"x"}', '{"a":{"b":"x"}}')),
+            partition=3)
+    assert {row["value"]: row["partition"] for row in op.read("t")} == {
+        '{"a.b":"x"}': 3, '{"a":{"b":"x"}}': 2}
+    assert op.values("v") == ['{"a":{"b":"x"}}']
+    assert op.run("doctor").count("misses fields") == 2
+    assert "would go to another partition" in op.run("plan", code=2)
+
+
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):
     cluster = new_cluster(1)
     source = cluster.plugins / "one.lua"
