@@ -271,7 +271,8 @@ create temp table pipelines (
     memory_bytes integer,
     memory_limit_bytes integer,
     sources text,
-    late integer
+    late integer,
+    waits_for text
 );
 
 -- core/tools/client/mirror_rows.c merges the rows, as for `mirror status`.

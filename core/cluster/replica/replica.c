@@ -139,6 +139,7 @@ enum err replica_open(const struct replica_options *options,
     if (options->controller != NULL) {
         log_limit_compaction(replica->log, replica_compaction_limit, replica);
     }
+    replica->holdups.is_new = options->is_new;
     replica->core.is_unproven = !options->clean && !options->is_new;
     replica->core.is_unconfirmed =
         replica->core.is_unproven && options->has_copies;
@@ -255,6 +256,7 @@ bool replica_is_full(const struct replica *replica)
 void replica_note_producer_wait(struct replica *replica)
 {
     atomic_store(&replica->producer_wait_ms, env_now_ms(replica->env));
+    replica_note_refusal(replica, HOLDUP_MEMORY);
 }
 
 int64_t replica_producer_wait_ms(const struct replica *replica)

@@ -13,6 +13,7 @@
 
 #include "metadata/model/topic_core.h"
 #include "storage/log/log.h"
+#include "cluster/replica/holdup_core.h"
 #include "cluster/replica/wall.h"
 #include "io/loop/call.h"
 
@@ -126,6 +127,16 @@ bool replica_is_unconfirmed(const struct replica *replica);
 bool replica_reconcile(struct replica *replica, int32_t leader_epoch);
 /* Owner loop. Whether its ISR is large enough for acks=all. */
 bool replica_has_enough(const struct replica *replica);
+
+/* Any loop; only of a leader. Call it before reading the high watermark.
+ * topic: its own. */
+struct holdup replica_holdup(const struct replica *replica,
+                             const struct topic *topic);
+/* Any loop. A producer's batch was refused or has waited long, and the producer
+ * will send it again. */
+void replica_note_refusal(struct replica *replica, enum holdup_cause cause);
+/* Any loop. A mirror has committed all that its source had so long ago. */
+void replica_note_copied(struct replica *replica, int64_t age_ms);
 
 /* Owner loop. It has other copies, and became writable within the last second:
  * a producer's earlier batches may just have been refused. */

@@ -189,6 +189,8 @@ static void replica_append_written(struct log_append *log_append, enum err err)
     if ((replica->core.is_async || replica->copy != NULL) &&
         replica->core.high_watermark <= log_append->last_offset) {
         replica_advance(replica);
+    } else {
+        replica_holdup_update(replica);
     }
     replica_want_retention(replica);
     append->waiter.wake = replica_append_woken;

@@ -7,6 +7,7 @@
  *   replica_read.c    readers on any loop: their waits and their counters
  *   replica_records_end.c  the last record for consumers, for their lag
  *   replica_arrivals.c  the rate of offsets, and when they became readable
+ *   replica_holdup.c  whether records are held up on their way to readers
  *   replica_damage.c  questions about damage in the log
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
@@ -47,6 +48,21 @@ struct replica_news {
     struct counter bytes_out;
     _Atomic int64_t read_at_ms;  /* 0: never */
     _Atomic int64_t lowest_read; /* one more than that offset; 0: never */
+};
+
+/* See struct holdup_facts and struct holdup. */
+struct replica_holdups {
+    _Atomic bool lacks_replicas;
+    _Atomic int64_t refusal; /* its time and its cause */
+    _Atomic int64_t uncommitted_ms;
+    _Atomic int64_t copied_ms;
+    _Atomic int64_t retried_from;
+    _Atomic int64_t retried_end;
+    /* The rest is the owner loop's. */
+    bool is_new;         /* as in struct replica_options */
+    bool is_retried;     /* retried_end follows the log */
+    int64_t seen_end;    /* of the log, at the last update */
+    int64_t awaited_end; /* of the log, at uncommitted_ms */
 };
 
 struct replica {
@@ -116,6 +132,7 @@ struct replica {
      * attached must not be stored unencoded under a codec's leader epoch. */
     bool needs_guest;
     enum mirror_state mirror; /* of its topic */
+    struct replica_holdups holdups;
     _Atomic bool is_sealed;
     _Atomic bool is_full; /* the guest */
     _Atomic int64_t producer_wait_ms;
@@ -181,6 +198,11 @@ void replica_appends_fail(struct replica *replica, enum err err);
 void replica_start_arrivals(struct replica *replica);
 /* The leader's log or its last stable offset may have grown. */
 void replica_note_arrivals(struct replica *replica);
+
+/* replica_holdup.c */
+void replica_holdup_begin_epoch(struct replica *replica);
+/* The leader's log, high watermark or in-sync replicas may have changed. */
+void replica_holdup_update(struct replica *replica);
 
 /* replica_trim.c */
 /* Deletes the records that the replicas have agreed to delete. */

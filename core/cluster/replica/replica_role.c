@@ -55,6 +55,7 @@ static void replica_publish(struct replica *replica)
             replica_start_arrivals(replica);
         }
         replica_note_arrivals(replica);
+        replica_holdup_update(replica);
     }
     if (is_settled != replica_is_settled(replica)) {
         atomic_store(&replica->is_settled, is_settled);
@@ -166,6 +167,7 @@ static void replica_begin_epoch(struct replica *replica)
 
         (void)err; /* a log that fails here is ending the process already */
     }
+    replica_holdup_begin_epoch(replica);
     atomic_store(&replica->is_settled, replica_core_is_settled(&replica->core));
     atomic_store(&replica->leader_epoch, epoch);
     replica_end_guest(replica, ERR_NOT_LEADER_OR_FOLLOWER);

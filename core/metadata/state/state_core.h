@@ -51,6 +51,7 @@ enum {
     STATE_SCHEMA_OF_DISK_FAULTS = 11,
     STATE_SCHEMA_OF_BARRIERS = 11,   /* keep_order and active_partitions */
     STATE_SCHEMA_OF_GROWTH = 11,     /* groups get offsets in new partitions */
+    STATE_SCHEMA_OF_HOLDUPS = 11,    /* leaders report them to pipelines */
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     STATE_SCHEMA_OF_KEPT_PARTITIONERS = 11,  /* of topics that clients delete */

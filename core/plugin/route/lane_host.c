@@ -71,6 +71,7 @@ void lane_host_refuse_waiting(struct lane_host *host, enum err err)
     list_init(&waiting);
     list_move(&host->waiting, &waiting);
     while (!list_is_empty(&waiting)) {
+        replica_note_refusal(host->replica, HOLDUP_LANE);
         lane_host_refuse(container_of(waiting.next, struct route_append, node),
                          err);
     }
@@ -229,6 +230,15 @@ static bool lane_host_may_leave(const struct job *job)
                              replica_append_is_written(&job->write));
 }
 
+static void lane_host_note_stall(struct lane_host *host,
+                                 const struct route_append *asker,
+                                 int64_t now_ms)
+{
+    if (now_ms - asker->arrived_ms >= HOLDUP_STALL_MS) {
+        replica_note_refusal(host->replica, HOLDUP_STALL);
+    }
+}
+
 static void lane_host_give_up_late(struct lane_host *host, int64_t now_ms)
 {
     list_each_safe(node, &host->waiting)
@@ -236,6 +246,7 @@ static void lane_host_give_up_late(struct lane_host *host, int64_t now_ms)
         struct route_append *asker =
             container_of(node, struct route_append, node);
 
+        lane_host_note_stall(host, asker, now_ms);
         if (asker->deadline_ms <= now_ms) {
             host->wary_until_ms = now_ms + LANE_HOST_WARY_MS;
             lane_host_refuse(asker, ERR_REQUEST_TIMED_OUT);
@@ -245,8 +256,11 @@ static void lane_host_give_up_late(struct lane_host *host, int64_t now_ms)
     {
         struct job *job = container_of(node, struct job, node);
 
-        if (job->asker == NULL || job->is_answered ||
-            job->asker->deadline_ms > now_ms) {
+        if (job->asker == NULL || job->is_answered) {
+            continue;
+        }
+        lane_host_note_stall(host, job->asker, now_ms);
+        if (job->asker->deadline_ms > now_ms) {
             continue;
         }
         job->is_late = true;

@@ -213,6 +213,7 @@ static enum flow_verdict fetch_begin(struct flow *flow)
 
     f->deadline_ms = env_now_ms(fetch_env(f)) +
                      MIN(MAX(f->body.max_wait_ms, 0), FETCH_WAIT_MS_MAX);
+    f->is_by_worker = lookup_is_by_worker(f->r);
     f->quota = client_quota_find(f->r, QUOTA_CONSUME);
     if (f->quota.rate > 0) { /* a larger answer would never fit */
         f->body.max_bytes =
@@ -389,6 +390,9 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     }
     if (item->err != ERR_NONE) {
         return 0;
+    }
+    if (f->is_by_worker) {
+        item->holdup = replica_holdup(found.replica, found.topic);
     }
     fetch_note_ends(item);
     /* A mirror deletes the records below this offset, so it must not include
@@ -659,6 +663,10 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
     out->high_watermark = item->high_watermark;
     out->last_stable_offset = item->stable_offset;
     out->log_start_offset = item->log_start;
+    out->holdup = (int8_t)item->holdup.cause;
+    out->behind_ms = item->holdup.behind_ms;
+    out->retried_from = item->holdup.retried_from;
+    out->retried_end = item->holdup.retried_end;
     out->is_masked = item->is_masked;
     out->is_rendered = item->rendered != NULL && lookup_is_by_mirror(f->r);
     out->aborted_transactions_count = fetch_is_committed(f) ? 0 : -1;

@@ -38,7 +38,8 @@ struct fetch_item {
     int64_t high_watermark;
     int64_t stable_offset;
     int64_t log_start;
-    int64_t limit;  /* barrier_limit(): it gets no record from here on */
+    struct holdup holdup; /* only for the worker of a pipeline */
+    int64_t limit;        /* barrier_limit(): it gets no record from here on */
     bool is_paused; /* the limit is not a barrier yet, and clients never see it
                      */
     int32_t diverging_epoch; /* -1: the client's log is a prefix of ours */
@@ -76,6 +77,7 @@ struct fetch {
     struct fetch_sessions *sessions;
     struct fetch_session *session; /* NULL: without one */
     bool incremental;
+    bool is_by_worker;
     bool must_refresh; /* all partitions get NOT_LEADER_OR_FOLLOWER */
     enum err err;      /* of the whole answer */
     struct fetch_item *items;
@@ -176,11 +178,8 @@ enum flow_verdict fetch_read(struct fetch *f);
 void fetch_read_fail(struct fetch_item *item, enum err err);
 /* Releases the item's range. */
 void fetch_read_drop(struct fetch_item *item);
-/* Whether the client is the worker of a pipeline. */
-bool fetch_read_is_by_worker(const struct fetch *f);
-/* Whether it gets no records while a plugin is disabled, instead of null
- * values.
- */
+/* Whether the client gets no records while a plugin is disabled, instead of
+ * null values. */
 bool fetch_read_waits_for_plugins(const struct fetch *f);
 
 /* fetch_view.c */

@@ -44,17 +44,9 @@ void fetch_read_drop(struct fetch_item *item)
     item->listed_count = 0;
 }
 
-bool fetch_read_is_by_worker(const struct fetch *f)
-{
-    struct str prefix = STR_LIT("User:" PIPELINE_ID_PREFIX);
-    struct str name = api_principal(f->r)->name;
-
-    return str_eq(str_sub(name.ptr, MIN(name.len, prefix.len)), prefix);
-}
-
 bool fetch_read_waits_for_plugins(const struct fetch *f)
 {
-    return fetch_read_is_by_worker(f) ||
+    return lookup_is_by_worker(f->r) ||
            str_eq(f->r->client_id, STR_LIT(OWN_CLIENT_SQL));
 }
 

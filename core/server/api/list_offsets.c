@@ -208,6 +208,12 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         err = list_offsets_prepare_lag(
             list, found.view ? found.view : found.topic, item);
     }
+    if (err == ERR_NONE && lookup_is_by_worker(list->r)) {
+        struct holdup holdup = replica_holdup(found.replica, found.topic);
+
+        item->out->holdup = (int8_t)holdup.cause;
+        item->out->behind_ms = holdup.behind_ms;
+    }
     if (err == ERR_NONE) {
         /* Lag includes open transactions, as it does for any topic. */
         item->is_committed |= lookup_is_committed_only(list->r, found.topic) &&

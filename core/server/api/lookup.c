@@ -1,5 +1,6 @@
 /* lookup.c - names and ids to topics, partitions to replicas. */
 #include "server/api/lookup.h"
+#include "server/api/session.h"
 
 #include "base/bytes.h"
 #include "base/must.h"
@@ -53,6 +54,14 @@ bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic)
 {
     return topic->settings.committed_only && !lookup_is_by_mirror(r);
+}
+
+bool lookup_is_by_worker(const struct api_request *r)
+{
+    struct str prefix = STR_LIT("User:" PIPELINE_ID_PREFIX);
+    struct str name = api_principal(r)->name;
+
+    return str_eq(str_sub(name.ptr, MIN(name.len, prefix.len)), prefix);
 }
 
 const struct order_barrier *lookup_barrier(const struct api_request *r,

@@ -35,6 +35,8 @@ bool lookup_is_by_mirror(const struct api_request *r);
 bool lookup_is_committed_only(const struct api_request *r,
                               const struct topic *topic);
 
+/* Whether the client is the worker of a pipeline. */
+bool lookup_is_by_worker(const struct api_request *r);
 /* Whether a command or the console asks. */
 bool lookup_is_by_operator(const struct api_request *r);
 /* The barrier at which this client must stop; NULL: none. Mirrors and SQL read

@@ -2,7 +2,9 @@
  * of its source to its own broker (schema/commands/mirror_append.wire).
  *
  * All partitions append at the same time, and wait as for acks=all. A new log
- * start is only ordered: the worker repeats it until the answer shows it. */
+ * start is only ordered: the worker repeats it until the answer shows it.
+ * The request also says how current each copy is, for the clock of pipelines.
+ */
 #include "server/api/dispatch.h"
 #include "server/api/lookup.h"
 #include "server/api/session.h"
@@ -34,14 +36,15 @@ static void mirror_append_release(struct api_request *r)
     }
 }
 
-static enum err mirror_append_find(const struct mirror_item *item,
+static enum err mirror_append_find(const struct api_request *r,
+                                   struct uuid topic_id, int32_t index,
                                    struct lookup_partition *found)
 {
-    struct lookup_topic named = {.id = item->in->topic_id, .by_id = true};
-    enum err err = lookup_partition(item->r, &named, item->in->index, found);
+    struct lookup_topic named = {.id = topic_id, .by_id = true};
+    enum err err = lookup_partition(r, &named, index, found);
 
     if (!err && !str_eq(topic_mirror(found->topic).name,
-                        principal_mirror(api_principal(item->r)))) {
+                        principal_mirror(api_principal(r)))) {
         return ERR_POLICY_VIOLATION;
     }
     return err;
@@ -59,7 +62,9 @@ static void mirror_append_trim(const struct mirror_item *item)
     int64_t start = MIN(item->in->log_start, item->out->log_end);
     struct lookup_partition found;
 
-    if (start > item->out->log_start && !mirror_append_find(item, &found)) {
+    if (start > item->out->log_start &&
+        !mirror_append_find(item->r, item->in->topic_id, item->in->index,
+                            &found)) {
         struct replica_trim *trim = MEM_NEW(struct replica_trim);
 
         trim->replica = found.replica;
@@ -87,7 +92,8 @@ static void mirror_append_start(struct mirror_item *item)
 {
     struct lookup_partition found;
 
-    item->append.err = mirror_append_find(item, &found);
+    item->append.err = mirror_append_find(item->r, item->in->topic_id,
+                                          item->in->index, &found);
     if (item->append.err) {
         mirror_append_done(&item->append);
         return;
@@ -112,6 +118,14 @@ void handle_mirror_append(struct api_request *r)
     mirror_append_decode(&r->body, r->arena, 0, &body);
     if (!api_decoded(r)) {
         return;
+    }
+    for (int32_t i = 0; i < body.copies_count; i++) {
+        const struct mirror_append_copy *copy = &body.copies[i];
+        struct lookup_partition found;
+
+        if (!mirror_append_find(r, copy->topic_id, copy->index, &found)) {
+            replica_note_copied(found.replica, copy->age_ms);
+        }
     }
     r->own = m;
     m->pending = body.partitions_count + 1;

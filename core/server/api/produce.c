@@ -335,6 +335,41 @@ static enum flow_verdict produce_check(struct flow *flow)
     return FLOW_NEXT;
 }
 
+/* The cause of an error that the replica does not know of, and that may last
+ * while the producer retries. */
+static enum holdup_cause produce_find_refusal(const struct produce_part *part)
+{
+    if (err_wire(part->err) == ERR_KAFKA_STORAGE_ERROR) {
+        return HOLDUP_DISK;
+    }
+    if (part->lane == NULL || part->lane->append.admission.err != ERR_NONE) {
+        return HOLDUP_NONE;
+    }
+    if (part->err == ERR_NOT_LEADER_OR_FOLLOWER &&
+        part->lane->append.refusal.why.text[0] != '\0') {
+        return HOLDUP_PLUGIN;
+    }
+    return part->err == ERR_NOT_ENOUGH_REPLICAS ||
+                   part->err == ERR_REQUEST_TIMED_OUT
+               ? HOLDUP_LANE
+               : HOLDUP_NONE;
+}
+
+static void produce_note_refusal(const struct produce_part *part)
+{
+    const struct api_request *r = part->produce->r;
+    enum holdup_cause cause = produce_find_refusal(part);
+    struct lookup_topic named = {.name = part->topic->name,
+                                 .id = part->topic->topic_id,
+                                 .by_id = r->version >= 13};
+    struct lookup_partition found;
+
+    if (cause != HOLDUP_NONE &&
+        lookup_partition(r, &named, part->in->index, &found) == ERR_NONE) {
+        replica_note_refusal(found.replica, cause);
+    }
+}
+
 static void produce_part_done(struct produce_part *part, enum err err)
 {
     struct produce *p = part->produce;
@@ -345,6 +380,7 @@ static void produce_part_done(struct produce_part *part, enum err err)
         produce_txn_explain(part);
     }
     if (part->err != ERR_NONE) {
+        produce_note_refusal(part);
         produce_order_note(part);
     }
     if (--p->pending == 0) {

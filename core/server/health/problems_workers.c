@@ -20,6 +20,8 @@ static void problems_add_warnings(struct problems *problems, struct str name,
          "correct the script and run `tidemark apply`; check the targets for "
          "data that their readers must not see"},
         {"half_deleted", worker->half_deleted.text, LOOKUP_HALF_DELETED_REMEDY},
+        {"held_up", worker->wait_remedy == NULL ? "" : worker->wait.text,
+         worker->wait_remedy},
         {"late",
          wall_ms - worker->late_at_ms > WORKER_LATE_MS
              ? ""

@@ -5,6 +5,7 @@
 #ifndef WORKERS_WORKERS_H
 #define WORKERS_WORKERS_H
 
+#include "cluster/replica/holdup_core.h"
 #include "metadata/model/pipeline_core.h"
 #include "plugin/host/plugin.h"
 #include "security/acl/principal_core.h"
@@ -90,6 +91,9 @@ struct worker_status {
     struct why error;        /* with its remedy; only if it fails or waits */
     struct why half_deleted; /* about a lookup; may be empty */
     struct why warning;      /* about the present script; may be empty */
+    struct why
+        wait; /* what the clock of a running worker waits for; or empty */
+    const char *wait_remedy; /* NULL: that wait is not a problem */
     int64_t late_at_ms; /* wall time when its script last found a late record;
                            0: never */
     enum mismatch mismatch; /* if set, mismatch_remedy() has the remedy */
@@ -122,7 +126,8 @@ const struct worker_status *workers_find(const struct workers *workers,
 /* Lets the next worker pass the mismatch in the pipeline's status, and starts
  * it at once. Its first checkpoint makes the acceptance durable. */
 void workers_accept_mismatch(struct workers *workers, struct str pipeline);
-/* The error with its remedy. pipeline: may be NULL. */
+/* The error with its remedy, or else a wait that is a problem.
+ * pipeline: may be NULL. */
 struct str workers_explain(const struct worker_status *status,
                            const struct pipeline *pipeline,
                            struct arena *arena);

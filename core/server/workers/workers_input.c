@@ -6,9 +6,6 @@
 #include "base/memtext.h"
 #include "plugin/lua/secret_reference.h"
 
-/* librdkafka tries to connect at least every 10 s. */
-enum { WORKERS_RECONNECT_MS = 15000 };
-
 /* A child inherits no variables, so it gets those that its secrets name. */
 static void workers_input_variables(struct json *processor, struct str options,
                                     struct arena *arena)
@@ -169,10 +166,11 @@ static void workers_input_writers(const struct workers *workers,
         workers_add_read_ids(image, earlier[i], &list);
     }
     jsonwrite_end(&list);
-    JSON_ADD(input, JSON_NUMBER("reconnect_ms",
-                                pipeline_asks_late(pipeline)
-                                    ? MAX(WORKERS_RECONNECT_MS - age_ms, 0)
-                                    : 0));
+    JSON_ADD(input, JSON_BOOL("asks_late", pipeline_asks_late(pipeline)),
+             JSON_NUMBER("reconnect_ms",
+                         image->feature_level < STATE_SCHEMA_OF_HOLDUPS
+                             ? MAX(HOLDUP_RETRY_MS - age_ms, 0)
+                             : 0));
 }
 
 struct str workers_input(struct workers_entry *entry,

@@ -27,6 +27,10 @@ static bool workers_status_enter(struct workers_entry *entry,
     if (entry->status.state == state) {
         return false;
     }
+    if (state != WORKER_RUNNING) {
+        entry->status.wait.text[0] = '\0';
+        entry->status.wait_remedy = NULL;
+    }
     entry->status.state = state;
     entry->status.since_ms = env_wall_ms(entry->workers->task.env);
     return true;
@@ -58,6 +62,10 @@ void workers_status_wait(struct workers_entry *entry, const char *reason)
 struct str workers_explain(const struct worker_status *status,
                            const struct pipeline *pipeline, struct arena *arena)
 {
+    if (status->state == WORKER_RUNNING && status->wait_remedy != NULL) {
+        return arena_printf(arena, "%s; %s", status->wait.text,
+                            status->wait_remedy);
+    }
     return status->mismatch == MISMATCH_NONE || pipeline == NULL
                ? str_of(status->error.text)
                : arena_printf(
@@ -144,6 +152,8 @@ static void workers_status_restored(struct workers_entry *entry,
                                     const struct jsontree *row)
 {
     (void)row;
+    entry->status.wait.text[0] = '\0';
+    entry->status.wait_remedy = NULL;
     /* A failing pipeline stays failing until its worker reports "passed",
      * because it may fail at the same record again. */
     if (entry->status.state == WORKER_STARTING) {
@@ -276,6 +286,27 @@ static void workers_status_half_deleted(struct workers_entry *entry,
     }
 }
 
+static void workers_status_clock(struct workers_entry *entry,
+                                 const struct jsontree *row)
+{
+    struct worker_status *status = &entry->status;
+    enum holdup_cause cause = (enum holdup_cause)jsontree_number(row, "cause");
+    bool was_problem = status->wait_remedy != NULL;
+
+    (void)why_set(&status->wait, ERR_BUSY, "%.*s", STR_ARG(row->first->text));
+    status->wait_remedy = NULL;
+    if (jsontree_member(row, "is_problem")->whole != 0) {
+        status->wait_remedy = cause == HOLDUP_NONE
+                                  ? "`tidemark pipeline list` shows whether "
+                                    "that is paused or behind"
+                                  : holdup_remedy(cause);
+    }
+    if (status->wait_remedy != NULL && !was_problem) {
+        trace(TRACE_INFO, "pipeline \"%s\": %s; %s", entry->name,
+              status->wait.text, status->wait_remedy);
+    }
+}
+
 static void workers_status_log(struct workers_entry *entry,
                                const struct jsontree *row)
 {
@@ -318,6 +349,7 @@ static void workers_status_row(struct worker_process *process, struct str line)
         {"script_error", workers_status_script_error},
         {"warning", workers_status_warning},
         {"half_deleted", workers_status_half_deleted},
+        {"wait", workers_status_clock},
         {"log", workers_status_log},
         {"metrics", workers_status_metrics},
     };

@@ -146,6 +146,11 @@ static enum err place_answer(struct place_topic *into,
 
             if (topic->partitions[i].partition_index == part->partition_index) {
                 into->offsets[i] = part->offset;
+                if (into->holdups != NULL) {
+                    into->holdups[i] = (struct holdup){
+                        .cause = (enum holdup_cause)part->holdup,
+                        .behind_ms = part->behind_ms};
+                }
                 break;
             }
         }
@@ -341,9 +346,9 @@ enum err place_find_known(struct client *client,
                           int64_t timestamp_ms, int64_t *out,
                           struct arena *arena, struct why *why)
 {
-    return place_find_known_many(client,
-                                 &(struct place_topic){topic, out, false}, 1,
-                                 timestamp_ms, arena, why);
+    return place_find_known_many(
+        client, &(struct place_topic){.topic = topic, .offsets = out}, 1,
+        timestamp_ms, arena, why);
 }
 
 enum err place_find(struct client *client,
@@ -351,7 +356,7 @@ enum err place_find(struct client *client,
                     int64_t timestamp_ms, int64_t *out, struct arena *arena,
                     struct why *why)
 {
-    struct place_topic one = {topic, out, false};
+    struct place_topic one = {.topic = topic, .offsets = out};
     struct place_search search = {client,       &one,  1,
                                   timestamp_ms, arena, STR_NULL};
     bool late = false;

@@ -2,6 +2,7 @@
 #ifndef CLIENT_PLACE_H
 #define CLIENT_PLACE_H
 
+#include "cluster/replica/holdup_core.h"
 #include "tools/client/client.h"
 
 enum {
@@ -38,7 +39,8 @@ MUST_USE enum err place_find_known(struct client *client,
 struct place_topic {
     const struct metadata_response_topic *topic;
     int64_t *offsets;
-    bool is_view; /* out, of PLACE_RECORDS_END */
+    bool is_view;           /* out, of PLACE_RECORDS_END */
+    struct holdup *holdups; /* out, as `offsets`; may be NULL */
 };
 
 /* The same for different topics, with one request to each leader. */

@@ -328,6 +328,9 @@ static enum err receiver_partition(struct receiver *receiver,
         part->asked_ms = asked_ms;
         part->high_watermark = in->high_watermark;
         part->stable_end = in->last_stable_offset;
+        part->holdup =
+            (struct holdup){(enum holdup_cause)in->holdup, in->behind_ms,
+                            in->retried_from, in->retried_end};
         if (receiver->checks_epochs && in->diverging_epoch.epoch >= 0) {
             receiver_diverge(part, in->diverging_epoch.epoch,
                              in->diverging_epoch.end_offset);

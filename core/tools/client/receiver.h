@@ -9,6 +9,7 @@
 #ifndef CLIENT_RECEIVER_H
 #define CLIENT_RECEIVER_H
 
+#include "cluster/replica/holdup_core.h"
 #include "tools/client/client.h"
 #include "tools/client/isolation_core.h"
 #include "wire/batch.h"
@@ -40,6 +41,7 @@ struct receiver_partition {
      * gap_end to 0. */
     int64_t gap_first;
     int64_t gap_end;
+    struct holdup holdup; /* out, of the last answer; only a worker is told */
 };
 
 struct receiver_record {

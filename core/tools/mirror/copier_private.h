@@ -86,6 +86,7 @@ struct source_reader {
     int32_t session_epoch; /* 0: the next fetch names all partitions */
     size_t first;          /* the partition that such a fetch begins with */
     int64_t trim_due_ms;
+    int64_t ages_due_ms;
     int32_t wait_ms; /* of a fetch; these two adapt to the source */
     int32_t bytes_max;
     bool has_had_batches;

@@ -2,11 +2,16 @@
 #include "tools/mirror/copier_private.h"
 
 #include "base/array.h"
+#include "io/loop/cluster_time.h"
 #include "tools/client/fetch_once.h"
 #include "wire/mirror_append.h"
 #include "wire/verb_request.h"
 
-enum { LOCAL_TRIM_MS = 1000, LOCAL_SPLICE_BYTES_MIN = 4096 };
+enum {
+    LOCAL_TRIM_MS = 1000,
+    LOCAL_AGES_MS = 250,
+    LOCAL_SPLICE_BYTES_MIN = 4096
+};
 
 /* out: has a result for each partition of the request. */
 static enum err local_log_ask(struct client *local,
@@ -107,8 +112,10 @@ static enum err local_log_find_end(struct client *local,
         .topic_id = p->topic_id, .index = p->index, .log_start = -1};
     struct mirror_appended answer;
     struct arena arena = {0};
-    enum err err = local_log_ask(local, &(struct mirror_append){&asked, 1},
-                                 &arena, &answer, why);
+    enum err err = local_log_ask(
+        local,
+        &(struct mirror_append){.partitions = &asked, .partitions_count = 1},
+        &arena, &answer, why);
 
     arena_reset(&p->arena);
     p->batches = STR_NULL;
@@ -177,6 +184,29 @@ static struct wire_records local_log_records(struct str batches)
         .splice = batches.len < LOCAL_SPLICE_BYTES_MIN ? NULL : bytes};
 }
 
+/* Tells the broker how current the copies are. */
+static void local_log_add_ages(struct source_reader *reader,
+                               struct mirror_append *request)
+{
+    int64_t wall_ms = cluster_time_now_ms();
+
+    if (client_now_ms() < reader->ages_due_ms) {
+        return;
+    }
+    reader->ages_due_ms = client_now_ms() + LOCAL_AGES_MS;
+    for (size_t i = 0; i < reader->count; i++) {
+        const struct copied_partition *p = reader->partitions[i];
+
+        if (p->learnt.complete_at_ms > 0) {
+            *ARRAY_PUSH_LEAN(&reader->arena, request->copies,
+                             request->copies_count) =
+                (struct mirror_append_copy){
+                    p->topic_id, p->index,
+                    MAX(wall_ms - p->learnt.complete_at_ms, 0)};
+        }
+    }
+}
+
 /* A log start counts only once the source has confirmed the copy's end. */
 enum err local_log_append(struct source_reader *reader, struct why *why)
 {
@@ -205,7 +235,8 @@ enum err local_log_append(struct source_reader *reader, struct why *why)
                                              trims ? p->deleted_end : -1,
                                              local_log_records(p->batches)};
     }
-    if (count > 0) {
+    local_log_add_ages(reader, &request);
+    if (count > 0 || request.copies_count > 0) {
         err = local_log_ask(reader->local, &request, &reader->arena, &answer,
                             why);
     }

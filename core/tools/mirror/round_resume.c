@@ -45,13 +45,14 @@ static enum err resume_find_ends(struct resume *r, struct resume_side *side)
     side->first = arena_array(&r->arena, count, sizeof(int64_t));
     side->end = arena_array(&r->arena, count, sizeof(int64_t));
     err = place_find_once(
-        side->client, &(struct place_topic){side->topic, side->first, false}, 1,
+        side->client,
+        &(struct place_topic){.topic = side->topic, .offsets = side->first}, 1,
         PLACE_FIRST, &r->arena, &r->why);
     err = err ? err
-              : place_find_once(
-                    side->client,
-                    &(struct place_topic){side->topic, side->end, false}, 1,
-                    PLACE_END, &r->arena, &r->why);
+              : place_find_once(side->client,
+                                &(struct place_topic){.topic = side->topic,
+                                                      .offsets = side->end},
+                                1, PLACE_END, &r->arena, &r->why);
     for (size_t i = 0; !err && i < count; i++) {
         if (side->first[i] < 0 || side->end[i] < 0) {
             err = why_set(&r->why, ERR_BUSY, "partition %zu has no leader", i);

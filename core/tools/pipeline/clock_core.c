@@ -74,15 +74,11 @@ static void clock_move_safe(struct clock_partition *part, int64_t offset)
     part->safe_ms = MIN(part->safe_ms, time_ms);
 }
 
-void clock_hold(struct clock_partition *part,
-                const struct clock_writers *writers, int64_t sent_ms,
-                int64_t offset)
+/* Keeps the partition from passing the earlier pipelines. */
+static void clock_await_pipelines(struct clock_partition *part,
+                                  const struct clock_writers *writers,
+                                  int64_t sent_ms, int64_t offset)
 {
-    if (sent_ms < writers->reconnected_ms) {
-        part->is_at_end = false;
-        part->safe_ms = CLOCK_HELD;
-        return;
-    }
     if (!writers->has_pipelines) {
         part->safe_ms = INT64_MAX;
         return;
@@ -97,6 +93,68 @@ void clock_hold(struct clock_partition *part,
     part->asked_ms =
         MIN(part->asked_ms, MAX(part->writers.delivered_ms, part->newest_ms));
     clock_move_safe(part, offset);
+}
+
+int64_t clock_complete_ms(const struct holdup *holdup, int64_t asked_ms)
+{
+    return holdup_is_refusal(holdup->cause)
+               ? 0
+               : asked_ms - MIN(holdup->behind_ms, asked_ms);
+}
+
+/* Adds the causes that only the worker sees to those of the leader. A leader
+ * that has not answered the worker has not answered producers either. */
+static struct holdup clock_judge_holdup(struct clock_partition *part,
+                                        const struct clock_writers *writers,
+                                        const struct clock_fetch *fetch)
+{
+    struct holdup holdup = fetch->holdup;
+
+    part->silent_ms += fetch->waited_ms;
+    if (part->silent_ms >= HOLDUP_STALL_MS) {
+        part->returns_ms = fetch->now_ms + HOLDUP_RETRY_MS;
+    }
+    if (fetch->sent_ms != part->sent_ms) {
+        part->sent_ms = fetch->sent_ms;
+        part->silent_ms = 0;
+    }
+    if (fetch->sent_ms < part->returns_ms) {
+        holdup.cause = HOLDUP_NO_LEADER;
+    } else if (fetch->sent_ms < writers->reconnected_ms) {
+        holdup.cause = HOLDUP_NEW_LEADER;
+    } else if (holdup.cause <= HOLDUP_UNCOMMITTED &&
+               fetch->position >= fetch->stable_end &&
+               fetch->position < fetch->high_watermark) {
+        holdup.cause = HOLDUP_TRANSACTION;
+    }
+    return holdup;
+}
+
+void clock_note_fetch(struct clock_partition *part,
+                      const struct clock_writers *writers,
+                      const struct clock_fetch *fetch)
+{
+    struct holdup holdup = writers->are_awaited
+                               ? clock_judge_holdup(part, writers, fetch)
+                               : (struct holdup){HOLDUP_NONE};
+    bool is_refused = holdup_is_refusal(holdup.cause);
+
+    part->cause = holdup.cause;
+    part->is_held_up = is_refused || holdup.behind_ms >= HOLDUP_STALL_MS;
+    part->end = fetch->high_watermark;
+    part->is_at_end = !is_refused && fetch->sent_ms != 0 &&
+                      fetch->position >= fetch->high_watermark;
+    /* Delayed records keep their order, so their timestamps still count. */
+    part->asked_ms =
+        MIN(fetch->asked_ms,
+            MAX(clock_complete_ms(&holdup, fetch->asked_ms), part->newest_ms));
+    /* One producer's retries say nothing about those of the others. */
+    if (is_refused || (fetch->offset >= holdup.retried_from &&
+                       fetch->offset < holdup.retried_end)) {
+        part->safe_ms = CLOCK_HELD;
+    } else {
+        clock_await_pipelines(part, writers, fetch->sent_ms, fetch->offset);
+    }
 }
 
 int64_t clock_find_safe(const struct clock_partition *partitions, int32_t count)
@@ -182,11 +240,44 @@ int64_t clock_find_stall(const struct clock_partition *partitions,
     int64_t time_ms = INT64_MAX;
 
     for (int32_t i = 0; i < count; i++) {
-        if (!partitions[i].has_next && !clock_is_quiet(&partitions[i])) {
+        if (!partitions[i].has_next &&
+            (partitions[i].is_held_up || !clock_is_quiet(&partitions[i]))) {
             time_ms = MIN(time_ms, clock_time_of(&partitions[i]));
         }
     }
     return time_ms;
+}
+
+/* Which of two refusals explains more. A partition without a leader keeps the
+ * others from being fetched for a while, but it has been silent for longest. */
+static bool clock_is_worse(const struct clock_partition *a,
+                           const struct clock_partition *b)
+{
+    return a->silent_ms >= HOLDUP_STALL_MS || b->silent_ms >= HOLDUP_STALL_MS
+               ? a->sent_ms <= b->sent_ms
+               : a->cause >= b->cause;
+}
+
+int32_t clock_find_holdup(const struct clock_partition *partitions,
+                          int32_t count, int64_t due_ms)
+{
+    int32_t refusing = -1;
+    int32_t delayed = -1;
+
+    for (int32_t i = count; i-- > 0;) {
+        const struct clock_partition *part = &partitions[i];
+
+        if (holdup_is_refusal(part->cause)) {
+            refusing =
+                refusing < 0 || clock_is_worse(part, &partitions[refusing])
+                    ? i
+                    : refusing;
+        } else if (part->cause != HOLDUP_NONE && !part->has_next &&
+                   clock_time_of(part) < due_ms) {
+            delayed = i;
+        }
+    }
+    return refusing >= 0 ? refusing : delayed;
 }
 
 /* An entry that is long overdue shows that the clock is held, for example by an

@@ -9,11 +9,14 @@
  * earlier pipeline.
  *
  * Earlier pipelines write out of order, so their timestamps prove little. The
- * safe time is the one that they have confirmed. Pure. */
+ * safe time is the one that they have confirmed.
+ *
+ * A partition may also look quiet because its records are held up. Only
+ * clock_note_fetch() decides how current a partition is. Pure. */
 #ifndef PIPELINE_CLOCK_CORE_H
 #define PIPELINE_CLOCK_CORE_H
 
-#include "base/base.h"
+#include "cluster/replica/holdup_core.h"
 
 #define CLOCK_HELD INT64_MIN /* nothing is due */
 
@@ -29,9 +32,11 @@ struct clock_partition {
     int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */
     bool has_next;     /* a fetched record waits */
     int64_t next_ms;   /* that record's time in the merge */
-    bool is_at_end;    /* its last fetch has reached the high watermark */
-    int64_t asked_ms;  /* the wall time before that fetch */
+    bool is_at_end;    /* it is fetched to its end, and refuses no records */
+    int64_t asked_ms;  /* the wall time up to which that end is complete */
     int64_t end;       /* its high watermark */
+    enum holdup_cause cause; /* why it is not current */
+    bool is_held_up;         /* by a refusal or a long delay */
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;
     int64_t seen_end;
@@ -44,26 +49,47 @@ struct clock_partition {
     /* The next safe time, and the offset from which it holds. 0: none. */
     int64_t awaited_ms;
     int64_t awaited_end;
+    int64_t sent_ms;    /* of the last fetch that was answered */
+    int64_t silent_ms;  /* how long the worker has waited for the next answer */
+    int64_t returns_ms; /* producers may be away until then; monotonic */
 };
 
 /* How far the writers of the sources have delivered their records. */
 struct clock_writers {
+    bool are_awaited; /* see pipeline_asks_late() */
     bool has_pipelines;
     /* The last two, because one may come during each long fetch. */
     struct clock_progress latest;
     struct clock_progress before;
-    int64_t reconnected_ms; /* producers may be away until then; monotonic */
+    /* Older leaders report no holdups. So after a start of the worker's broker,
+     * producers count as away until then; monotonic. */
+    int64_t reconnected_ms;
+};
+
+/* The last answer for a partition, after a round of fetches. */
+struct clock_fetch {
+    int64_t sent_ms;   /* of its request; monotonic. 0: there is none */
+    int64_t asked_ms;  /* the same as a wall time */
+    int64_t now_ms;    /* monotonic */
+    int64_t waited_ms; /* for this partition, in that round */
+    int64_t offset;    /* of the next record to handle */
+    int64_t position;  /* of the next record to fetch */
+    int64_t stable_end;
+    int64_t high_watermark;
+    struct holdup holdup;
 };
 
 /* Judges the timestamp of the partition's next record by those that follow it.
  * times: `count` of them, from the next record on; -1 stands for none. */
 void clock_judge_next(struct clock_partition *part, const int64_t *times,
                       size_t count, bool is_ordered, int64_t wall_ms);
-/* After a fetch: keeps the partition from passing its writers.
- * sent_ms: the monotonic time before that fetch. offset: of its next record. */
-void clock_hold(struct clock_partition *part,
-                const struct clock_writers *writers, int64_t sent_ms,
-                int64_t offset);
+/* Decides up to which time the partition is current, and what holds it up. */
+void clock_note_fetch(struct clock_partition *part,
+                      const struct clock_writers *writers,
+                      const struct clock_fetch *fetch);
+/* The wall time up to which an end is complete, if its leader has named it with
+ * this holdup at asked_ms. 0: no such time is known. */
+int64_t clock_complete_ms(const struct holdup *holdup, int64_t asked_ms);
 
 /* Returns the time. */
 int64_t clock_advance(struct clock_partition *partitions, int32_t count,
@@ -73,9 +99,13 @@ int64_t clock_advance(struct clock_partition *partitions, int32_t count,
 int64_t clock_find_safe(const struct clock_partition *partitions,
                         int32_t count);
 /* The time of the slowest partition that has no record to read, but waits for a
- * transaction or for more old records. INT64_MAX: there is none. */
+ * transaction, a holdup or more old records. INT64_MAX: there is none. */
 int64_t clock_find_stall(const struct clock_partition *partitions,
                          int32_t count);
+/* The place of a partition that refuses records, or else of one whose `cause`
+ * keeps the clock before due_ms. -1: there is none. */
+int32_t clock_find_holdup(const struct clock_partition *partitions,
+                          int32_t count, int64_t due_ms);
 /* Whether a record with this timestamp belongs to a backlog. */
 bool clock_is_old(int64_t time_ms, int64_t wall_ms);
 

@@ -141,21 +141,27 @@ static void merger_note_wait(const struct merger *merger,
     }
 }
 
-void merger_note_fetch(struct merger *merger, int64_t now_ms)
+void merger_note_fetch(struct merger *merger, int64_t now_ms, int64_t waited_ms)
 {
+    merger->is_held_up = false;
     merger->fetched_ms = now_ms;
     for (int32_t i = 0; i < merger->count; i++) {
         const struct receiver_partition *part = merger->inputs[i].fetched;
         const struct prefetched *next =
             prefetch_first(&merger->inputs[i].queue);
-        struct clock_partition *clock = &merger->clocks[i];
+        struct clock_fetch fetch = {
+            .sent_ms = part->asked_ms,
+            .asked_ms = merger->wall_ms - (now_ms - part->asked_ms),
+            .now_ms = now_ms,
+            .waited_ms = part->end == RECEIVER_NO_END ? waited_ms : 0,
+            .offset = next == NULL ? part->position : next->offset,
+            .position = part->position,
+            .stable_end = part->stable_end,
+            .high_watermark = part->high_watermark,
+            .holdup = part->holdup};
 
-        clock->is_at_end =
-            part->asked_ms != 0 && part->position >= part->high_watermark;
-        clock->end = part->high_watermark;
-        clock->asked_ms = merger->wall_ms - (now_ms - part->asked_ms);
-        clock_hold(clock, &merger->writers, part->asked_ms,
-                   next == NULL ? part->position : next->offset);
+        clock_note_fetch(&merger->clocks[i], &merger->writers, &fetch);
+        merger->is_held_up |= merger->clocks[i].is_held_up;
         merger_note_wait(merger, &merger->inputs[i]);
         merger_place(merger, &merger->inputs[i]);
     }
@@ -195,7 +201,8 @@ void merger_begin_round(struct merger *merger, bool is_tight)
     }
 }
 
-/* With all memory in use, the stalled partition cannot be fetched. */
+/* With all memory in use, the stalled partition cannot be fetched. A holdup can
+ * last for any time, so live records must not fill the state either. */
 static bool merger_is_stalled(const struct merger *merger,
                               const struct merger_input *input)
 {
@@ -208,7 +215,7 @@ static bool merger_is_stalled(const struct merger *merger,
     }
     is_backlog = merger_has_unfetched(input) ||
                  input->queue.count > MERGER_BACKLOG_RECORDS;
-    return merger->is_tight ? is_old || is_backlog
+    return merger->is_tight ? is_old || is_backlog || merger->is_held_up
                             : is_old && is_backlog && merger->is_patient;
 }
 

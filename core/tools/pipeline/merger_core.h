@@ -53,6 +53,7 @@ struct merger {
     struct merger_patience patience;
     bool is_patient;
     bool is_tight;
+    bool is_held_up;    /* a partition is */
     int64_t fetched_ms; /* the monotonic time after the last fetch */
 };
 
@@ -64,8 +65,10 @@ void merger_prepare_fetch(struct merger *merger);
 /* Queues a fetched record. Returns whether the merge has room for more. */
 bool merger_push(struct merger *merger, struct merger_input *input,
                  const struct receiver_record *record);
-/* After a fetch. now_ms: by the clock of receiver_partition.asked_ms. */
-void merger_note_fetch(struct merger *merger, int64_t now_ms);
+/* After a fetch. now_ms: by the clock of receiver_partition.asked_ms.
+ * waited_ms: how long the fetch took. */
+void merger_note_fetch(struct merger *merger, int64_t now_ms,
+                       int64_t waited_ms);
 
 /* After the timers: decides how far backlogs may be read until they run again.
  * is_tight: timers must free room before a backlog adds state. */

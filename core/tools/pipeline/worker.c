@@ -130,6 +130,7 @@ static enum err worker_fetch(struct worker *worker)
     int return_ms = worker_has_changes(worker) ? worker_pause_ms(worker)
                     : worker->merger.bytes > 0 ? CLOCK_WAIT_MS_MIN
                                                : 2 * CLOCK_WAIT_MS_MAX;
+    int64_t begun_ms = client_now_ms();
     struct why why = {""};
     enum err err = receiver_follow(worker->receivers, worker->sources_count,
                                    wait_ms, return_ms, &why);
@@ -140,7 +141,7 @@ static enum err worker_fetch(struct worker *worker)
     for (int32_t i = 0; i < worker->merger.count; i++) {
         worker_source_note_losses(worker, &worker->merger.inputs[i]);
     }
-    worker_merge_note_fetch(worker);
+    worker_merge_note_fetch(worker, begun_ms);
     return worker_update_lookups(worker);
 }
 
@@ -197,6 +198,7 @@ static enum err worker_turn(struct worker *worker)
         return err;
     }
     worker_writers_poll(worker);
+    worker_wait_report(worker);
     if (!worker->has_passed && worker_is_past_suspect(worker)) {
         return worker_pass(worker);
     }

@@ -80,10 +80,12 @@ int worker_merge_prepare_fetch(struct worker *worker)
                                worker_read_wall_ms(worker));
 }
 
-void worker_merge_note_fetch(struct worker *worker)
+void worker_merge_note_fetch(struct worker *worker, int64_t begun_ms)
 {
+    int64_t now_ms = client_now_ms();
+
     worker_read_wall_ms(worker);
-    merger_note_fetch(&worker->merger, client_now_ms());
+    merger_note_fetch(&worker->merger, now_ms, now_ms - begun_ms);
 }
 
 int64_t worker_merge_advance(struct worker *worker)

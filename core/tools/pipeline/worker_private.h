@@ -32,6 +32,15 @@ struct worker_source {
     int32_t cut_epochs_count;
 };
 
+/* An earlier pipeline that the clock waits for. */
+struct writers_blame {
+    struct str pipeline;
+    bool has_timers;         /* it is current, but these may still write */
+    enum holdup_cause cause; /* of one of its sources, or HOLDUP_NONE */
+    struct str source;
+    int32_t partition;
+};
+
 /* The writers of the sources. See worker_writers.c. */
 struct writers {
     struct writers_source *sources; /* of the earlier pipelines */
@@ -41,10 +50,9 @@ struct writers {
     int32_t read_count;  /* those that were read to these ends */
     struct arena arena;  /* of the ends */
     struct clock_progress round;
-    struct str holder;    /* the pipeline with the last lowest pending time */
-    int64_t held_ms;      /* since when a timer is overdue; 0: none is */
-    bool has_logged;      /* that this takes long */
-    int64_t next_poll_ms; /* by client_now_ms() */
+    struct str holder; /* the pipeline with the last lowest pending time */
+    struct writers_blame held; /* the last held up source of the round */
+    int64_t next_poll_ms;      /* by client_now_ms() */
 };
 
 /* A topic that the worker writes. */
@@ -70,6 +78,14 @@ struct worker_table {
     char *checkpoint; /* of the state's last record with the empty key */
 };
 
+/* What the clock waits for. */
+struct worker_wait {
+    struct why text;         /* empty: nothing */
+    enum holdup_cause cause; /* HOLDUP_NONE: only an earlier pipeline */
+    bool is_by_design;
+    bool is_problem;
+};
+
 /* The facts that the broker has not heard yet. */
 struct worker_report {
     int64_t counters[WORKER_COUNTERS];
@@ -81,6 +97,9 @@ struct worker_report {
     struct str half_deleted; /* the lookup that was last reported as such */
     int64_t next_ms;         /* for errors and metrics */
     int64_t alive_ms;        /* when it last said that it is alive */
+    struct worker_wait wait; /* as last reported */
+    int64_t waits_since_ms;
+    int64_t next_wait_ms; /* when it looks at the clock again */
 };
 
 struct worker {
@@ -214,7 +233,8 @@ void worker_merge_open(struct worker *worker);
 /* Chooses the partitions of the next fetch, and returns how long it may wait.
  */
 int worker_merge_prepare_fetch(struct worker *worker);
-void worker_merge_note_fetch(struct worker *worker);
+/* begun_ms: client_now_ms() before the fetch. */
+void worker_merge_note_fetch(struct worker *worker, int64_t begun_ms);
 /* Returns the time up to which entries are due. */
 int64_t worker_merge_advance(struct worker *worker);
 /* Whether timers must free room in the state. */
@@ -233,6 +253,12 @@ void worker_writers_open(struct worker *worker);
 void worker_writers_close(struct worker *worker);
 /* Between fetches: asks how far the earlier pipelines are, if that is due. */
 void worker_writers_poll(struct worker *worker);
+/* Whether an earlier pipeline keeps the clock before due_ms. */
+bool worker_writers_blame(const struct worker *worker, int64_t due_ms,
+                          struct writers_blame *out);
+
+/* worker_wait.c: reports what the clock waits for, if that has changed. */
+void worker_wait_report(struct worker *worker);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */
 MUST_USE enum err worker_restore_state(struct worker *worker);
@@ -267,6 +293,7 @@ void worker_report_log(void *arg, enum trace_level level, struct str text);
 void worker_report_warning(struct worker *worker, struct str text);
 /* Tells `doctor` which lookup has half-deleted keys, if that has changed. */
 void worker_report_lookups(struct worker *worker);
+void worker_report_wait(const struct worker_wait *wait);
 /* Notes a failed call of the script. */
 void worker_report_error(struct worker *worker, struct worker_place place,
                          struct str key, struct str reason);

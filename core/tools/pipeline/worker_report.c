@@ -100,6 +100,16 @@ void worker_report_lookups(struct worker *worker)
     }
 }
 
+void worker_report_wait(const struct worker_wait *wait)
+{
+    struct memtext row;
+
+    JSON_ROW(memtext_open(&row), JSON_WORD("wait", wait->text.text),
+             JSON_NUMBER("cause", (int)wait->cause),
+             JSON_BOOL("is_problem", wait->is_problem));
+    worker_report_send(&row);
+}
+
 void worker_report_error(struct worker *worker, struct worker_place place,
                          struct str key, struct str reason)
 {

@@ -2,9 +2,9 @@
  * delivered their records.
  *
  * A quiet source follows the wall time. But it is also quiet while an earlier
- * pipeline is paused or behind, and while producers reconnect to a broker that
- * has started. Their records would then be late. So would those that the timers
- * of an earlier pipeline write with old timestamps.
+ * pipeline is paused or behind, or while that pipeline's sources are held up.
+ * Its records would then be late. So would those that the timers of an earlier
+ * pipeline write with old timestamps.
  *
  * A round visits the stages from upstream to downstream. It notes the ends of
  * one stage's sources, and waits until they are read. Only then is the input of
@@ -15,7 +15,7 @@
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
 
-enum { WRITERS_POLL_MS = 500, WRITERS_LOG_MS = 30000 };
+enum { WRITERS_POLL_MS = 500 };
 
 /* A source of an earlier pipeline. */
 struct writers_source {
@@ -47,6 +47,8 @@ void worker_writers_open(struct worker *worker)
             .stage = jsontree_number(at, "stage")};
     }
     worker->merger.writers.has_pipelines = writers->count > 0;
+    worker->merger.writers.are_awaited =
+        jsontree_member(worker->input, "asks_late")->whole != 0;
     /* A new pipeline need not wait. */
     if (worker_next_due_ms(worker) != STORE_NEVER ||
         store_time_ms(worker->state.store) != STORE_NO_TIME) {
@@ -63,11 +65,34 @@ void worker_writers_close(struct worker *worker)
     arena_reset(&worker->writers.arena);
 }
 
+/* Limits the round to the time up to which the partition's end is complete. */
+static enum err writers_note_holdup(struct worker *worker,
+                                    const struct writers_source *source,
+                                    int32_t partition,
+                                    const struct holdup *holdup)
+{
+    struct writers *writers = &worker->writers;
+    int64_t complete_ms = clock_complete_ms(holdup, worker->merger.wall_ms);
+
+    if (complete_ms <= worker->merger.wall_ms - HOLDUP_STALL_MS) {
+        writers->held = (struct writers_blame){.pipeline = source->pipeline,
+                                               .cause = holdup->cause,
+                                               .source = source->name,
+                                               .partition = partition};
+    }
+    if (complete_ms == 0) {
+        return ERR_BUSY;
+    }
+    writers->round.delivered_ms = MIN(writers->round.delivered_ms, complete_ms);
+    return ERR_NONE;
+}
+
 static enum err writers_find_ends(struct worker *worker,
                                   struct writers_source *source)
 {
     struct arena *arena = &worker->writers.arena;
     struct metadata_response_topic *topic;
+    struct holdup *holdups;
     struct why why;
     enum err err = client_topic_for(worker->client, source->name, false,
                                     CLIENT_NO_LEADERS, arena, &topic, &why);
@@ -78,15 +103,19 @@ static enum err writers_find_ends(struct worker *worker,
     source->count = topic->partitions_count;
     source->ends =
         arena_array(arena, (size_t)source->count, sizeof(*source->ends));
-    /* The stable end may lack a commit whose markers are on their way. */
-    err = place_find_once(
-        worker->client,
-        &(struct place_topic){.topic = topic, .offsets = source->ends}, 1,
-        PLACE_END, arena, &why);
+    holdups = arena_array(arena, (size_t)source->count, sizeof(*holdups));
+    /* The stable end may lack a commit whose markers are on their way. A
+     * partition with an error keeps the end -1. */
+    (void)place_find_once(worker->client,
+                          &(struct place_topic){.topic = topic,
+                                                .offsets = source->ends,
+                                                .holdups = holdups},
+                          1, PLACE_END, arena, &why);
     for (int32_t i = 0; !err && i < source->count; i++) {
         if (source->ends[i] < 0) {
-            err = ERR_LEADER_NOT_AVAILABLE;
+            holdups[i].cause = HOLDUP_NO_LEADER;
         }
+        err = writers_note_holdup(worker, source, i, &holdups[i]);
     }
     return err;
 }
@@ -158,6 +187,9 @@ static bool writers_begin_stage(struct worker *worker)
     int32_t at = writers->read_count;
     int64_t stage = writers->sources[at].stage;
 
+    if (at == 0 || holdup_is_refusal(writers->held.cause)) {
+        writers->held.cause = HOLDUP_NONE;
+    }
     if (at == 0) {
         writers->round =
             (struct clock_progress){.delivered_ms = worker->merger.wall_ms};
@@ -172,32 +204,22 @@ static bool writers_begin_stage(struct worker *worker)
     return true;
 }
 
-/* Logs, once, which earlier pipeline has long held back an overdue timer. */
-static void writers_log_wait(struct worker *worker)
+bool worker_writers_blame(const struct worker *worker, int64_t due_ms,
+                          struct writers_blame *out)
 {
-    struct writers *writers = &worker->writers;
+    const struct writers *writers = &worker->writers;
     const struct clock_progress *known = &worker->merger.writers.latest;
-    int64_t wall_ms = worker->merger.wall_ms;
-    int64_t due_ms = worker_next_due_ms(worker);
-    bool is_pending = known->pending_ms != 0 && known->pending_ms < due_ms;
-    struct why text;
 
-    if (due_ms > wall_ms || (!is_pending && known->delivered_ms >= due_ms)) {
-        writers->held_ms = 0;
-    } else if (writers->held_ms == 0) {
-        writers->held_ms = wall_ms;
-    } else if (!writers->has_logged &&
-               wall_ms - writers->held_ms >= WRITERS_LOG_MS) {
-        writers->has_logged = true;
-        (void)why_set(
-            &text, ERR_NONE,
-            "its results wait for those of the pipeline \"%.*s\"; `tidemark "
-            "pipeline list` shows whether that is paused or behind",
-            STR_ARG(is_pending
-                        ? writers->holder
-                        : writers->sources[writers->read_count].pipeline));
-        worker_report_log(NULL, TRACE_INFO, str_of(text.text));
+    if (writers->count > 0 && known->delivered_ms < due_ms) {
+        *out = writers->held;
+        if (out->cause == HOLDUP_NONE) {
+            out->pipeline = writers->sources[writers->read_count].pipeline;
+        }
+        return true;
     }
+    *out =
+        (struct writers_blame){.pipeline = writers->holder, .has_timers = true};
+    return known->pending_ms != 0 && known->pending_ms < due_ms;
 }
 
 void worker_writers_poll(struct worker *worker)
@@ -221,6 +243,5 @@ void worker_writers_poll(struct worker *worker)
         known->latest.confirmed_ms = client_now_ms();
         writers->read_count = writers->noted_count = 0;
     }
-    writers_log_wait(worker);
     writers->next_poll_ms = client_now_ms() + WRITERS_POLL_MS;
 }

@@ -138,19 +138,31 @@ static void a_first_record_without_a_timestamp_holds_a_backlog(void **state)
     assert_int_equal(clock_advance(&part, 1, WALL_MS), 900);
 }
 
+/* A fetch that has reached the end. */
+static void fetch(struct clock_partition *part,
+                  const struct clock_writers *writers, int64_t sent_ms,
+                  int64_t offset)
+{
+    clock_note_fetch(part, writers,
+                     &(struct clock_fetch){.sent_ms = sent_ms,
+                                           .asked_ms = WALL_MS,
+                                           .offset = offset,
+                                           .position = part->end,
+                                           .high_watermark = part->end});
+}
+
 static int64_t time_after_fetch(const struct clock_writers *writers,
                                 int64_t sent_ms)
 {
-    struct clock_partition part = {
-        .newest_ms = 5, .is_at_end = true, .asked_ms = WALL_MS};
+    struct clock_partition part = {.newest_ms = 5};
 
-    clock_hold(&part, writers, sent_ms, 0);
+    fetch(&part, writers, sent_ms, 0);
     return clock_advance(&part, 1, WALL_MS);
 }
 
 static void a_quiet_partition_waits_for_its_writers(void **state)
 {
-    struct clock_writers writers = {.reconnected_ms = 10};
+    struct clock_writers writers = {.are_awaited = true, .reconnected_ms = 10};
 
     (void)state;
     assert_int_equal(time_after_fetch(&writers, 9), 5);
@@ -168,29 +180,31 @@ static void a_quiet_partition_waits_for_its_writers(void **state)
 
 static void a_time_is_safe_once_the_records_before_it_are_handled(void **state)
 {
-    struct clock_writers writers = {
-        .has_pipelines = true, .latest = {700, 0, 20}, .reconnected_ms = 20};
+    struct clock_writers writers = {.are_awaited = true,
+                                    .has_pipelines = true,
+                                    .latest = {700, 0, 20},
+                                    .reconnected_ms = 20};
     struct clock_partition part = {.newest_ms = WALL_MS};
 
     (void)state;
-    clock_hold(&part, &writers, 19, 0);
+    fetch(&part, &writers, 19, 0);
     assert_true(clock_find_safe(&part, 1) == CLOCK_HELD);
     part.end = 10;
-    clock_hold(&part, &writers, 20, 0);
+    fetch(&part, &writers, 20, 0);
     part.end = 20;
     writers.latest = (struct clock_progress){900, 800, 30};
-    clock_hold(&part, &writers, 30, 9);
+    fetch(&part, &writers, 30, 9);
     assert_true(clock_find_safe(&part, 1) <= 0);
-    clock_hold(&part, &writers, 30, 10);
+    fetch(&part, &writers, 30, 10);
     assert_int_equal(clock_find_safe(&part, 1), 700);
-    clock_hold(&part, &writers, 30, 20);
+    fetch(&part, &writers, 30, 20);
     assert_int_equal(clock_find_safe(&part, 1), 800);
     part.end = 30;
     writers.latest.pending_ms = 50;
-    clock_hold(&part, &writers, 30, 20);
+    fetch(&part, &writers, 30, 20);
     assert_int_equal(clock_find_safe(&part, 1), 50);
     writers.has_pipelines = false;
-    clock_hold(&part, &writers, 30, 20);
+    fetch(&part, &writers, 30, 20);
     assert_true(clock_find_safe(&part, 1) == INT64_MAX);
 }
 
@@ -210,9 +224,77 @@ static void a_trickle_of_old_records_does_not_hold_idle_partitions(void **state)
     }
 }
 
+static const struct clock_writers awaited = {.are_awaited = true};
+
+/* The time up to which timers run after the fetch. */
+static int64_t timers_after(struct clock_partition *part,
+                            struct clock_fetch fetched)
+{
+    fetched.asked_ms = WALL_MS;
+    clock_note_fetch(part, &awaited, &fetched);
+    return MIN(clock_advance(part, 1, WALL_MS), clock_find_safe(part, 1));
+}
+
+static void a_delay_holds_the_clock_by_its_length(void **state)
+{
+    struct clock_partition part = {.newest_ms = 5};
+    struct clock_fetch fetched = {
+        .sent_ms = 1, .holdup = {.cause = HOLDUP_MIRROR, .behind_ms = 900}};
+
+    (void)state;
+    assert_int_equal(timers_after(&part, fetched), WALL_MS - 900);
+    assert_true(clock_find_stall(&part, 1) == INT64_MAX);
+    assert_int_equal(clock_find_holdup(&part, 1, WALL_MS - 900), -1);
+    assert_int_equal(clock_find_holdup(&part, 1, WALL_MS), 0);
+    fetched.holdup.behind_ms = INT64_MAX;
+    assert_int_equal(timers_after(&part, fetched), 5);
+    assert_int_equal(clock_find_stall(&part, 1), 5);
+}
+
+static void a_refusal_and_its_retries_stop_the_timers(void **state)
+{
+    struct clock_partition part = {.newest_ms = WALL_MS};
+    struct clock_fetch fetched = {.sent_ms = 1,
+                                  .holdup = {HOLDUP_DISK, 0, 4, 6}};
+
+    (void)state;
+    assert_true(timers_after(&part, fetched) == CLOCK_HELD);
+    fetched.holdup.cause = HOLDUP_NONE;
+    for (fetched.offset = 3; fetched.offset <= 6; fetched.offset++) {
+        assert_true(timers_after(&part, fetched) ==
+                    (fetched.offset % 3 == 0 ? WALL_MS : CLOCK_HELD));
+    }
+}
+
+static void producers_get_time_after_a_silence(void **state)
+{
+    struct clock_partition part = {.newest_ms = 5};
+
+    (void)state;
+    for (int64_t ms = 1000; ms < 9000; ms += 1000) {
+        assert_int_equal(
+            timers_after(&part, (struct clock_fetch){.sent_ms = ms,
+                                                     .now_ms = ms,
+                                                     .waited_ms = 1000}),
+            WALL_MS);
+    }
+    assert_true(timers_after(&part, (struct clock_fetch){.sent_ms = 9000,
+                                                         .now_ms = 20000,
+                                                         .waited_ms = 11000}) ==
+                CLOCK_HELD);
+    assert_true(timers_after(&part, (struct clock_fetch){.sent_ms = 34999}) ==
+                CLOCK_HELD);
+    assert_int_equal(part.cause, HOLDUP_NO_LEADER);
+    assert_int_equal(
+        timers_after(&part, (struct clock_fetch){.sent_ms = 35000}), WALL_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_delay_holds_the_clock_by_its_length),
+        cmocka_unit_test(a_refusal_and_its_retries_stop_the_timers),
+        cmocka_unit_test(producers_get_time_after_a_silence),
         cmocka_unit_test(the_slowest_partition_sets_the_time),
         cmocka_unit_test(a_record_from_the_future_does_not_pass_the_wall_time),
         cmocka_unit_test(fetches_are_short_only_around_a_due_time),

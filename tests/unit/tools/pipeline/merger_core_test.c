@@ -48,7 +48,7 @@ static int step(struct pair *pair, int64_t elapsed_ms, bool is_tight)
     struct merger_input *input;
 
     pair->merger.wall_ms = WALL_MS + elapsed_ms;
-    merger_note_fetch(&pair->merger, pair->merger.wall_ms);
+    merger_note_fetch(&pair->merger, pair->merger.wall_ms, 0);
     merger_begin_round(&pair->merger, is_tight);
     input = merger_next(&pair->merger);
     if (input == NULL) {
@@ -164,9 +164,27 @@ static void recent_records_wait_only_while_the_state_is_large(void **state)
     merger_fini(&pair.merger);
 }
 
+static void live_records_wait_for_a_holdup_if_memory_is_tight(void **state)
+{
+    struct pair pair;
+
+    (void)state;
+    pair_init(&pair);
+    pair.merger.writers.are_awaited = true;
+    answer(&pair, 0, WALL_MS, 3);
+    answer(&pair, 1, 0, 0);
+    pair.parts[1].holdup.cause = HOLDUP_REPLICAS;
+    assert_int_equal(step(&pair, 0, false), 0);
+    assert_int_equal(step(&pair, 0, true), WAITS);
+    pair.parts[1].holdup.cause = HOLDUP_NONE;
+    assert_int_equal(step(&pair, 0, true), 0);
+    merger_fini(&pair.merger);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(live_records_wait_for_a_holdup_if_memory_is_tight),
         cmocka_unit_test(the_oldest_record_comes_first),
         cmocka_unit_test(a_partition_that_cannot_be_read_is_given_up),
         cmocka_unit_test(a_backlog_waits_while_a_stalled_partition_catches_up),

@@ -1,0 +1,288 @@
+"""The clock of a join or a window waits while a source's records are held up.
+
+Each test gives a window one record, and holds up another with the same
+timestamp. A window on a healthy topic shows that the timer would have run."""
+import json
+import os
+import signal
+import subprocess
+import time
+
+import confluent_kafka
+import kafka
+import pytest
+
+import calls
+from cluster import until
+from mirrors import setting
+from placing import place
+from records import batch
+from reports import rows, sql
+from volumes import BYTES, RESERVE, Shared
+
+slow = pytest.mark.slow
+WINDOW = "{ 'window', size = '1s', grace = '2s' }"
+CONFIG = """
+topics, pipelines = {}, {}
+local function count(source)
+  topics[source .. "_out"] = {}
+  pipelines["p_" .. source] =
+    { from = source, to = source .. "_out", processor = %s }
+end
+topics.quiet = {}
+count "quiet"
+""" % WINDOW
+MIN_INSYNC = "min.insync.replicas"
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+class Scene:
+    """`node` stays up. Producers have their default settings."""
+
+    def __init__(self, cluster, node, config):
+        self.cluster, self.node, self.producers = cluster, node, []
+        self.apply(config)
+        self.until("all pipelines run", "not exists (select 1 from pipelines "
+                   "where state not in ('running', 'paused'))")
+
+    def apply(self, config):
+        is_alone = len(self.cluster.nodes) == 1
+        self.cluster.configure(CONFIG + config, [] if is_alone else None)
+        self.node.cli("apply", "--yes")
+
+    def until(self, what, condition):
+        until(what, lambda: self.select(condition) == [(1,)], pause=0.2)
+
+    def select(self, query):
+        return sql(self.node, "select " + query)
+
+    def waits_for(self, pipeline, words):
+        self.until(f"{pipeline} waits: {words}",
+                   f"instr(waits_for, '{words}') > 0 from pipelines "
+                   f"where name = 'p_{pipeline}'")
+
+    def send(self, topic, partition, time_ms, value=b"1"):
+        """Each call has its own producer, which retries in the background."""
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": self.cluster.bootstrap, "log_level": 0})
+        producer.produce(topic, value, b"k", partition, timestamp=time_ms)
+        self.producers.append(producer)
+        return producer
+
+    def store(self, *place_and_time):
+        assert self.send(*place_and_time).flush(60) == 0
+
+    def results(self, pipeline):
+        return [json.loads(row["value"]) for row in rows(
+            self.node, "consume", pipeline + "_out", "--to", "end")]
+
+    def pass_time(self):
+        """Until a window that begins now has closed on a healthy topic."""
+        time_ms = now_ms()
+        self.store("quiet", 0, time_ms)
+        until("a quiet topic closes its window", lambda: any(
+            it["end"] > time_ms for it in self.results("quiet")), pause=0.2)
+
+    def doctor(self):
+        done = self.node.cli("doctor", status=None)
+        return " ".join((done.stdout + done.stderr).split())
+
+    def kill_worker(self, pipeline):
+        query = f"pid from pipelines where name = 'p_{pipeline}' and pid > 0"
+        [(pid,)] = until("it has a worker", lambda: self.select(query))
+        os.kill(pid, signal.SIGKILL)
+        until("it has another", lambda: self.select(query) not in ([], [(pid,)]))
+
+    def check(self, **counts):
+        assert not any(producer.flush(60) for producer in self.producers)
+        for pipeline, count in counts.items():
+            results = until(f"{pipeline} has a result",
+                            lambda name=pipeline: self.results(name), pause=0.2)
+            assert [it["count"] for it in results] == [count], pipeline
+        self.until("no pipeline waits, or has had late records",
+                   "count(waits_for) + sum(late) = 0 from pipelines")
+        assert "results wait" not in self.doctor()
+
+
+def test_windows_wait_for_missing_replicas_and_leaders(cluster):
+    node = cluster.controller()
+    other, victim = cluster.others(node)
+    safe = [node.id, other.id]
+    for topic in "thin", "orders":
+        place(cluster, topic, safe, [node.id, victim.id], **{MIN_INSYNC: "2"})
+    place(cluster, "offline", safe[:1], [victim.id])
+    place(cluster, "payments", safe)
+    for topic in "quiet", "p_offline.state", "p_offline.dlq":
+        place(cluster, topic, safe)
+    scene = Scene(cluster, node, """
+      topics.thin, topics.offline, topics.orders, topics.payments = {}, {}, {}, {}
+      topics.copied, topics.paid, topics.unpaid, topics.delayed = {}, {}, {}, {}
+      views = { seen = { from = "thin" } }
+      count "thin" count "seen" count "copied" count "offline"
+      pipelines.copy = { from = "thin", to = "copied" }
+      pipelines.delay = { from = "thin", to = "delayed",
+        processor = { "delay", by = "1s" } }
+      pipelines.match = { from = { "payments", "orders" },
+        to = { "paid", "unpaid" }, processor =
+          { "join", within = "1s", grace = "2s", unmatched = "unpaid" } }""")
+    assert "results wait" not in scene.doctor()
+    victim.stop()
+    scene.waits_for("thin", '"thin-1" has too few in-sync replicas')
+    time_ms = now_ms()
+    for topic in "thin", "payments":
+        scene.store(topic, 0, time_ms)
+    for topic in "thin", "orders", "offline":
+        scene.send(topic, 1, time_ms)
+    scene.store("offline", 0, time_ms)
+    python = kafka.KafkaProducer(bootstrap_servers=node.bootstrap)
+    sent = python.send("thin", b"1", b"k", partition=1, timestamp_ms=time_ms)
+    scene.kill_worker("seen")
+    scene.pass_time()
+    assert node.cli("consume", "delayed", "--count", 1).stdout
+    scene.waits_for("seen", '"seen-1" has too few in-sync replicas')
+    scene.waits_for("copied", 'pipeline "copy", whose source "thin-1" has too')
+    assert ('pipeline "p_thin": its results wait because the source "thin-1" '
+            "has too few in-sync replicas") in scene.doctor()
+    assert '"orders-1" has too few' in node.cli("pipeline", "list").stdout
+
+    cluster.start(victim)  # its pipelines move back
+    cluster.wait_in_sync("thin")
+    scene.kill_worker("thin")
+    sent.get(60)
+    python.close()
+    scene.check(thin=3, seen=3, copied=3, offline=2)
+    assert len(rows(node, "consume", "paid", "--to", "end")) == 1
+    assert not rows(node, "consume", "unpaid", "--to", "end")
+
+
+@slow
+def test_windows_wait_for_a_follower_that_hangs(cluster):
+    node = cluster.controller()
+    other, victim = cluster.others(node)
+    for topic in "quiet", "quiet_out", "stuck_out":
+        place(cluster, topic, [node.id, other.id])
+    place(cluster, "stuck", [node.id, other.id], [node.id, victim.id])
+    scene = Scene(cluster, node, 'topics.stuck = {} count "stuck"')
+    victim.pause()
+    time_ms = now_ms()
+    scene.send("stuck", 1, time_ms)
+    scene.store("stuck", 0, time_ms)
+    scene.check(stuck=2)
+
+
+def test_windows_wait_for_a_full_disk_and_for_dead_letters(new_cluster):
+    cluster = new_cluster()
+    node, other, victim = cluster
+    volume = Shared(victim.disk, BYTES, victim.folder / "taken")
+    for it in cluster:
+        it.spawn(**(volume.start if it is victim else {}))
+    assert all(it.serves() for it in cluster)
+    cluster.wait_brokers()
+    safe = [node.id, other.id]
+    place(cluster, "full", safe, [victim.id])
+    place(cluster, "sifted", safe)
+    place(cluster, "probe", [victim.id])
+    place(cluster, "quiet", safe)
+    place(cluster, "sifted.dlq", [victim.id])
+    for name in "quiet", "full", "sift":
+        for topic in f"{name}_out", f"p_{name}.state", f"p_{name}.dlq":
+            place(cluster, topic, safe)
+    (cluster.plugins / "picky.lua").write_text("""return { api = 1,
+      kind = "serializer", on_produce = function(record)
+        assert(record.value == "1") end }""")
+    scene = Scene(cluster, node, """
+      topics.full, topics.sift_out = {}, {}
+      topics.sifted = { serializers = { { "picky", on_error = "dead_letter" } } }
+      pipelines.p_sift = { from = "sifted", to = "sift_out", processor = %s }
+      count "full" """ % WINDOW)
+    volume.fill(but=RESERVE - 4096)
+    with victim.connect() as raw:
+        until("the disk is full", lambda: calls.produce(
+            raw, "probe", batch([b"x"]))["ErrorCode"], pause=0.2)
+    time_ms = now_ms()
+    scene.send("full", 1, time_ms)
+    scene.send("sifted", 0, time_ms, b"2").produce(
+        "sifted", b"1", b"k", timestamp=time_ms)
+    scene.waits_for("full", '"full-1" refuses records because its disk')
+    scene.waits_for("sift", '"sifted-0"')
+    scene.store("full", 0, time_ms)
+    scene.pass_time()
+    assert not scene.results("sift")
+    volume.free()
+    scene.check(full=2, sift=1)
+
+
+@pytest.fixture
+def alone(new_cluster):
+    def start():
+        cluster = new_cluster(1)
+        cluster.configure(peers=[])
+        cluster[1].start()
+        return cluster
+    return start
+
+
+def test_windows_wait_for_a_plugin_and_for_retries_after_a_start(alone):
+    cluster = alone()
+    node, secret = cluster[1], cluster.folder / "secret"
+    secret.write_text("k")
+    (cluster.plugins / "signed.lua").write_text("""return { api = 1,
+      options = { key = { type = "secret" } },
+      partition = function() return 0 end }""")
+    config = f"""
+      topics.signed = {{ partitioner = {{ "signed", on_error = "keep",
+        key = secret "file:{secret}" }} }}
+      topics.plain, topics.retried = {{}}, {{}}
+      count "signed" count "retried"
+      pipelines.p_signed.from = {{ "signed", "plain" }}"""
+    scene = Scene(cluster, node, config + " pipelines.p_retried.paused = true")
+    secret.unlink()
+    node.stop()
+    node.start()
+    time_ms = now_ms()
+    # Two producers return, and a worker reads their records only much later.
+    for times in range(-3000, 0), [-3000]:
+        node.cli("produce", "retried", "--records", data="".join(json.dumps(
+            {"value": "1", "timestamp": time_ms // 1000 * 1000 + 10 * it})
+            + "\n" for it in times))
+    scene.send("signed", 0, time_ms)
+    scene.store("plain", 0, time_ms)
+    scene.waits_for("signed", '"signed-0" refuses records because a plugin')
+    scene.pass_time()
+    secret.write_text("k")
+    scene.apply(config)
+    scene.check(signed=2)
+    until("all are counted", lambda: sum(
+        it["count"] for it in scene.results("retried")) == 3001)
+
+
+def has_mirror(node):
+    return b"--mirror" in subprocess.run(
+        ["ps", "-o", "args", "--ppid", str(node.process.pid)],
+        capture_output=True, check=True).stdout
+
+
+def test_windows_wait_for_a_mirror_only_while_it_is_behind(alone):
+    source, cluster = alone(), alone()
+    node, mirror = cluster[1], setting(source.bootstrap, '"copy"')
+    source.create("copy", 2, 1)
+    cluster.configure(mirror, [])
+    node.reload()
+    until("the copy exists", lambda: cluster.partition("copy", 1))
+    config = """topics.near = {} count "copy"
+      pipelines.p_copy.from = { "copy", "near" }\n"""
+    scene = Scene(cluster, node, config + mirror)
+    cluster.configure(CONFIG + config, [])
+    node.reload()
+    until("the mirror has ended", lambda: not has_mirror(node))
+    time_ms = now_ms()
+    source.produce("copy", [b"1"], key=b"k", timestamp=time_ms)
+    scene.store("near", 0, time_ms)
+    scene.pass_time()
+    scene.waits_for("copy", "copy, and is behind its source")
+    cluster.configure(CONFIG + config + mirror, [])
+    node.reload()
+    scene.check(copy=2)
