@@ -238,6 +238,7 @@ create unique index temp.plugin_stats_key on plugin_stats (
 --     dead_letters = iif(broker is null, excluded.dead_letters, dead_letters),
 --     missed = iif(broker is null, excluded.missed, missed),
 --     late = iif(broker is null, excluded.late, late),
+--     waits_for = iif(broker is null, excluded.waits_for, waits_for),
 --     restarts = iif(broker is null, excluded.restarts, restarts),
 --     state_keys = iif(broker is null, excluded.state_keys, state_keys),
 --     memory_bytes = iif(broker is null, excluded.memory_bytes, memory_bytes);

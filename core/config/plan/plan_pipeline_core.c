@@ -221,6 +221,7 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     if (now == NULL) {
         plan_warn_of_rename(work, item);
     }
+    plan_warn_of_state(work, item);
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         plan_list_committed(work, item, pipeline->targets[i]);
     }

@@ -97,7 +97,7 @@ struct settings_plugin {
     int32_t secrets_count;
     const struct str *tables; /* names of options that decode a JSON text */
     int32_t tables_count;
-    /* The options that have a role; only name, initial and roles are set. */
+    /* The options that have a role; they have name, type, initial and roles. */
     const struct plugin_option *with_roles;
     int32_t with_roles_count;
 };

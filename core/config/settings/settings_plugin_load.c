@@ -345,6 +345,7 @@ static void load_keep_roles(struct settings_plugin *plugin, struct arena *arena,
         if (option->roles != 0) {
             kept[plugin->with_roles_count++] = (struct plugin_option){
                 .name = arena_str(arena, option->name),
+                .type = arena_str(arena, option->type),
                 .initial = arena_str(arena, option->initial),
                 .roles = option->roles};
         }

@@ -256,3 +256,27 @@ struct str pipeline_output_at(const struct pipeline *pipeline, int32_t place,
                : arena_printf(arena, "%.*s%s", STR_ARG(pipeline->name),
                               own < letters ? ".dlq" : PIPELINE_STATE_SUFFIX);
 }
+
+/* A state that stayed would count each record a second time. */
+const char *pipeline_rewind_commands(const struct pipeline *pipeline,
+                                     struct arena *arena)
+{
+    const char *name = pipeline->name.ptr;
+    struct str forget =
+        pipeline_has_state(pipeline)
+            ? arena_printf(
+                  arena,
+                  " and `tidemark topic delete %s" PIPELINE_STATE_SUFFIX "`",
+                  name)
+            : STR_LIT("");
+    struct str resets = STR_LIT("");
+
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        resets = arena_printf(arena,
+                              "%s%s`tidemark group reset " PIPELINE_ID_PREFIX
+                              "%s --topic %s --to first`",
+                              resets.ptr, i == 0 ? "" : " and ", name,
+                              pipeline->sources[i].ptr);
+    }
+    return arena_printf(arena, "%s%s", resets.ptr, forget.ptr).ptr;
+}

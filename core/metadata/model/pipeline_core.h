@@ -111,6 +111,11 @@ bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic);
 /* Whether the topic is a target, or holds the dead letters. */
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic);
 
+/* The commands that make a paused pipeline process its sources again, for a
+ * message. In the arena. */
+const char *pipeline_rewind_commands(const struct pipeline *pipeline,
+                                     struct arena *arena);
+
 /* Reads a definition, which has the keys of config.lua without the processor
  * and without defaults. All texts are copied. False: it is malformed. */
 MUST_USE bool pipeline_read(struct str name, struct str definition,

@@ -1,8 +1,8 @@
 /* state_checkpoints_core.h - the last checkpoint of each pipeline.
  *
  * A worker commits it as the metadata of an offset. The copy here outlives a
- * reset or a deletion of the group, and ends with the pipeline. Only workers
- * parse it: see tools/pipeline/checkpoint_core.h. Pure. */
+ * reset or a deletion of the group, and ends with the pipeline. No command
+ * parses it; metadata/model/checkpoint_core.h has its format. Pure. */
 #ifndef META_STATE_CHECKPOINTS_CORE_H
 #define META_STATE_CHECKPOINTS_CORE_H
 

@@ -11,35 +11,11 @@ const char *mismatch_name(enum mismatch mismatch)
     return names[mismatch];
 }
 
-/* A state that stayed would count each record a second time. */
-static const char *mismatch_rewind(const struct pipeline *pipeline,
-                                   struct arena *arena)
-{
-    const char *name = pipeline->name.ptr;
-    struct str forget =
-        pipeline_has_state(pipeline)
-            ? arena_printf(
-                  arena,
-                  " and `tidemark topic delete %s" PIPELINE_STATE_SUFFIX "`",
-                  name)
-            : STR_LIT("");
-    struct str resets = STR_LIT("");
-
-    for (int32_t i = 0; i < pipeline->sources_count; i++) {
-        resets = arena_printf(arena,
-                              "%s%s`tidemark group reset " PIPELINE_ID_PREFIX
-                              "%s --topic %s --to first`",
-                              resets.ptr, i == 0 ? "" : " and ", name,
-                              pipeline->sources[i].ptr);
-    }
-    return arena_printf(arena, "%s%s", resets.ptr, forget.ptr).ptr;
-}
-
 struct str mismatch_remedy(enum mismatch mismatch,
                            const struct pipeline *pipeline, struct arena *arena)
 {
     const char *name = pipeline->name.ptr;
-    const char *rewind = mismatch_rewind(pipeline, arena);
+    const char *rewind = pipeline_rewind_commands(pipeline, arena);
 
     if (mismatch == MISMATCH_FORCED) {
         return arena_printf(

@@ -7,7 +7,7 @@
 #ifndef PIPELINE_HISTORY_CORE_H
 #define PIPELINE_HISTORY_CORE_H
 
-#include "tools/pipeline/checkpoint_core.h"
+#include "metadata/model/checkpoint_core.h"
 
 /* The facts that a worker finds at its start. Each checkpoint may be NULL. */
 struct history {

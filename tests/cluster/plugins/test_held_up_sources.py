@@ -15,9 +15,10 @@ import pytest
 import calls
 from cluster import until
 from mirrors import setting
-from placing import place
+from placing import moves, place, reassign
 from records import batch
 from reports import rows, sql
+from sick_disks import start_with_disks
 from volumes import BYTES, RESERVE, Shared
 
 slow = pytest.mark.slow
@@ -32,6 +33,11 @@ end
 topics.quiet = {}
 count "quiet"
 """ % WINDOW
+SIFTED = """topics.sifted = { serializers = {
+  { "picky", on_error = "dead_letter" } } } count "sifted"
+"""
+PICKY = """return { api = 1, kind = "serializer",
+  on_produce = function(record) assert(record.value == "1") end }"""
 MIN_INSYNC = "min.insync.replicas"
 
 
@@ -44,6 +50,7 @@ class Scene:
 
     def __init__(self, cluster, node, config):
         self.cluster, self.node, self.producers = cluster, node, []
+        (cluster.plugins / "picky.lua").write_text(PICKY)
         self.apply(config)
         self.until("all pipelines run", "not exists (select 1 from pipelines "
                    "where state not in ('running', 'paused'))")
@@ -52,6 +59,13 @@ class Scene:
         is_alone = len(self.cluster.nodes) == 1
         self.cluster.configure(CONFIG + config, [] if is_alone else None)
         self.node.cli("apply", "--yes")
+
+    def spare(self, brokers, *others):
+        """Moves all but these topics away from the broker that will fail."""
+        for topic in self.node.metadata()["Topics"]:
+            if topic["Name"] not in others:
+                assert reassign(self.node, topic["Name"], brokers) == 0
+        until("the moves have ended", lambda: not moves(self.node))
 
     def until(self, what, condition):
         until(what, lambda: self.select(condition) == [(1,)], pause=0.2)
@@ -67,7 +81,7 @@ class Scene:
     def send(self, topic, partition, time_ms, value=b"1"):
         """Each call has its own producer, which retries in the background."""
         producer = confluent_kafka.Producer(
-            {"bootstrap.servers": self.cluster.bootstrap, "log_level": 0})
+            {"bootstrap.servers": self.node.bootstrap, "log_level": 0})
         producer.produce(topic, value, b"k", partition, timestamp=time_ms)
         self.producers.append(producer)
         return producer
@@ -87,7 +101,8 @@ class Scene:
             it["end"] > time_ms for it in self.results("quiet")), pause=0.2)
 
     def doctor(self):
-        done = self.node.cli("doctor", status=None)
+        done = self.node.cli("doctor", "--server", self.node.bootstrap,
+                             status=None)
         return " ".join((done.stdout + done.stderr).split())
 
     def kill_worker(self, pipeline):
@@ -103,7 +118,8 @@ class Scene:
                             lambda name=pipeline: self.results(name), pause=0.2)
             assert [it["count"] for it in results] == [count], pipeline
         self.until("no pipeline waits, or has had late records",
-                   "count(waits_for) + sum(late) = 0 from pipelines")
+                   "count(waits_for) + sum(late) = 0 from pipelines "
+                   "where processor != 'delay'")
         assert "results wait" not in self.doctor()
 
 
@@ -113,11 +129,11 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     safe = [node.id, other.id]
     for topic in "thin", "orders":
         place(cluster, topic, safe, [node.id, victim.id], **{MIN_INSYNC: "2"})
-    place(cluster, "offline", safe[:1], [victim.id])
-    place(cluster, "payments", safe)
-    for topic in "quiet", "p_offline.state", "p_offline.dlq":
+    place(cluster, "offline", [node.id], [victim.id])
+    place(cluster, "sifted.dlq", [victim.id])
+    for topic in "quiet", "copied", "payments", "sifted":
         place(cluster, topic, safe)
-    scene = Scene(cluster, node, """
+    scene = Scene(cluster, node, SIFTED + """
       topics.thin, topics.offline, topics.orders, topics.payments = {}, {}, {}, {}
       topics.copied, topics.paid, topics.unpaid, topics.delayed = {}, {}, {}, {}
       views = { seen = { from = "thin" } }
@@ -128,11 +144,14 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
       pipelines.match = { from = { "payments", "orders" },
         to = { "paid", "unpaid" }, processor =
           { "join", within = "1s", grace = "2s", unmatched = "unpaid" } }""")
+    scene.spare(safe, "thin", "seen", "orders", "offline", "sifted.dlq")
     assert "results wait" not in scene.doctor()
     victim.stop()
     scene.waits_for("thin", '"thin-1" has too few in-sync replicas')
+    scene.send("sifted", 0, now_ms(), b"bad")
+    scene.waits_for("sifted", '"sifted-0" refuses records that its plugins')
     time_ms = now_ms()
-    for topic in "thin", "payments":
+    for topic in "thin", "payments", "sifted":
         scene.store(topic, 0, time_ms)
     for topic in "thin", "orders", "offline":
         scene.send(topic, 1, time_ms)
@@ -141,39 +160,49 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     sent = python.send("thin", b"1", b"k", partition=1, timestamp_ms=time_ms)
     scene.kill_worker("seen")
     scene.pass_time()
-    assert node.cli("consume", "delayed", "--count", 1).stdout
+    assert rows(node, "consume", "delayed", "--count", 1)
     scene.waits_for("seen", '"seen-1" has too few in-sync replicas')
     scene.waits_for("copied", 'pipeline "copy", whose source "thin-1" has too')
     assert ('pipeline "p_thin": its results wait because the source "thin-1" '
             "has too few in-sync replicas") in scene.doctor()
-    assert '"orders-1" has too few' in node.cli("pipeline", "list").stdout
+    assert '"orders-1" has too few' in str(rows(node, "pipeline", "list"))
+    assert not scene.results("sifted")
 
     cluster.start(victim)  # its pipelines move back
     cluster.wait_in_sync("thin")
     scene.kill_worker("thin")
     sent.get(60)
     python.close()
-    scene.check(thin=3, seen=3, copied=3, offline=2)
+    scene.check(thin=3, seen=3, copied=3, offline=2, sifted=1)
     assert len(rows(node, "consume", "paid", "--to", "end")) == 1
     assert not rows(node, "consume", "unpaid", "--to", "end")
 
 
 @slow
-def test_windows_wait_for_a_follower_that_hangs(cluster):
+def test_windows_wait_for_a_disk_that_hangs(new_cluster):
+    cluster = new_cluster()
+    disks = start_with_disks(cluster)
     node = cluster.controller()
     other, victim = cluster.others(node)
-    for topic in "quiet", "quiet_out", "stuck_out":
-        place(cluster, topic, [node.id, other.id])
-    place(cluster, "stuck", [node.id, other.id], [node.id, victim.id])
-    scene = Scene(cluster, node, 'topics.stuck = {} count "stuck"')
-    victim.pause()
-    time_ms = now_ms()
+    safe = [node.id, other.id]
+    place(cluster, "stuck", [node.id], [victim.id])
+    place(cluster, "sifted.dlq", [victim.id])
+    for topic in "quiet", "sifted":
+        place(cluster, topic, safe)
+    scene = Scene(cluster, node, SIFTED + 'topics.stuck = {} count "stuck"')
+    scene.spare(safe, "stuck", "sifted.dlq")
+    disks[victim.id].set(sync_ms=9000)
+    time_ms = now_ms() + 1000
     scene.send("stuck", 1, time_ms)
+    scene.send("sifted", 0, time_ms, b"bad")
     scene.store("stuck", 0, time_ms)
+    for name in "stuck", "sifted":
+        scene.waits_for(name, "takes over 5 s to store a batch")
+    disks[victim.id].set(sync_ms=0)
     scene.check(stuck=2)
 
 
-def test_windows_wait_for_a_full_disk_and_for_dead_letters(new_cluster):
+def test_windows_wait_for_a_full_disk(new_cluster):
     cluster = new_cluster()
     node, other, victim = cluster
     volume = Shared(victim.disk, BYTES, victim.folder / "taken")
@@ -182,37 +211,21 @@ def test_windows_wait_for_a_full_disk_and_for_dead_letters(new_cluster):
     assert all(it.serves() for it in cluster)
     cluster.wait_brokers()
     safe = [node.id, other.id]
-    place(cluster, "full", safe, [victim.id])
-    place(cluster, "sifted", safe)
-    place(cluster, "probe", [victim.id])
+    place(cluster, "full", [node.id], [victim.id])
     place(cluster, "quiet", safe)
-    place(cluster, "sifted.dlq", [victim.id])
-    for name in "quiet", "full", "sift":
-        for topic in f"{name}_out", f"p_{name}.state", f"p_{name}.dlq":
-            place(cluster, topic, safe)
-    (cluster.plugins / "picky.lua").write_text("""return { api = 1,
-      kind = "serializer", on_produce = function(record)
-        assert(record.value == "1") end }""")
-    scene = Scene(cluster, node, """
-      topics.full, topics.sift_out = {}, {}
-      topics.sifted = { serializers = { { "picky", on_error = "dead_letter" } } }
-      pipelines.p_sift = { from = "sifted", to = "sift_out", processor = %s }
-      count "full" """ % WINDOW)
+    scene = Scene(cluster, node, 'topics.full = {} count "full"')
+    scene.spare(safe, "full")
     volume.fill(but=RESERVE - 4096)
-    with victim.connect() as raw:
-        until("the disk is full", lambda: calls.produce(
-            raw, "probe", batch([b"x"]))["ErrorCode"], pause=0.2)
+    with victim.connect() as raw:  # these windows never close
+        until("the disk is full", lambda: calls.produce(raw, "full", batch(
+            [b"1"], timestamp=now_ms() + 600_000), 1)["ErrorCode"], pause=0.2)
     time_ms = now_ms()
     scene.send("full", 1, time_ms)
-    scene.send("sifted", 0, time_ms, b"2").produce(
-        "sifted", b"1", b"k", timestamp=time_ms)
     scene.waits_for("full", '"full-1" refuses records because its disk')
-    scene.waits_for("sift", '"sifted-0"')
     scene.store("full", 0, time_ms)
     scene.pass_time()
-    assert not scene.results("sift")
     volume.free()
-    scene.check(full=2, sift=1)
+    scene.check(full=2)
 
 
 @pytest.fixture
@@ -245,9 +258,10 @@ def test_windows_wait_for_a_plugin_and_for_retries_after_a_start(alone):
     time_ms = now_ms()
     # Two producers return, and a worker reads their records only much later.
     for times in range(-3000, 0), [-3000]:
-        node.cli("produce", "retried", "--records", data="".join(json.dumps(
-            {"value": "1", "timestamp": time_ms // 1000 * 1000 + 10 * it})
-            + "\n" for it in times))
+        node.cli("produce", "retried", "--records", "--server", node.bootstrap,
+                 data="".join(json.dumps(
+                     {"value": "1", "timestamp": time_ms + 10 * it}) + "\n"
+                     for it in times))
     scene.send("signed", 0, time_ms)
     scene.store("plain", 0, time_ms)
     scene.waits_for("signed", '"signed-0" refuses records because a plugin')

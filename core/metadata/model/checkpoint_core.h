@@ -13,8 +13,8 @@
  *
  * ID is a topic's id. MARKS has an OFFSET@EPOCH for each of COUNT partitions,
  * between commas; an unknown mark is empty. Pure. */
-#ifndef PIPELINE_CHECKPOINT_CORE_H
-#define PIPELINE_CHECKPOINT_CORE_H
+#ifndef MODEL_CHECKPOINT_CORE_H
+#define MODEL_CHECKPOINT_CORE_H
 
 #include "base/uuid.h"
 #include "metadata/model/pipeline_core.h"

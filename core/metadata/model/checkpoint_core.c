@@ -1,5 +1,5 @@
 /* checkpoint_core.c - see checkpoint_core.h. */
-#include "tools/pipeline/checkpoint_core.h"
+#include "metadata/model/checkpoint_core.h"
 
 #include "base/array.h"
 

@@ -1,0 +1,165 @@
+/* plan_pipeline_state_core.c - warns of a change after which a pipeline cannot
+ * use its stored state. */
+#include "config/plan/plan_private.h"
+
+#include "base/units.h"
+#include "metadata/model/checkpoint_core.h"
+#include "metadata/model/mirror_core.h"
+#include "metadata/state/state_checkpoints_core.h"
+
+/* False if the state is known to be empty. After a rewind, the checkpoint
+ * describes a deleted topic. A mirror's copy has another id too. */
+static bool plan_may_have_entries(const struct plan_work *work,
+                                  const struct pipeline *pipeline)
+{
+    const struct state *state = work->input->state;
+    const struct checkpoint *last = checkpoint_read(
+        state_find_checkpoint(state, pipeline->name), work->arena);
+    const struct topic *topic = topics_find(
+        &state->topics, arena_printf(work->arena, "%s" PIPELINE_STATE_SUFFIX,
+                                     pipeline->name.ptr));
+
+    if (topic == NULL) {
+        return false;
+    }
+    if (last != NULL && uuid_eq(last->state.id, topic->id)) {
+        return last->state.keys > 0;
+    }
+    return topic->settings.mirror != MIRROR_NONE ||
+           (last == NULL && state_pipeline_has_run(state, pipeline));
+}
+
+/* -1: the pipeline does not read it. */
+static int32_t plan_find_source(const struct pipeline *pipeline,
+                                struct str name)
+{
+    int32_t place = pipeline->sources_count - 1;
+
+    while (place >= 0 && !str_eq(pipeline->sources[place], name)) {
+        place--;
+    }
+    return place;
+}
+
+/* The element of a list for the source at this place, or else the last one. Any
+ * other value holds for all sources. */
+static struct jsonscan_value plan_value_for_source(struct jsonscan_value value,
+                                                   int32_t place)
+{
+    struct jsonscan list = plan_texts(value.text);
+    bool is_list = value.kind == JSONSCAN_ARRAY;
+    struct jsonscan_value next;
+
+    while (is_list && place-- >= 0 && jsonscan_next(&list, NULL, &next)) {
+        value = next;
+    }
+    return value;
+}
+
+static bool plan_nests_sources(const struct pipeline *pipeline)
+{
+    return (pipeline->processor.flags & ATTACHMENT_NESTS_SOURCES) != 0;
+}
+
+/* "60s" equals "1m". */
+static bool plan_is_same_amount(const struct plugin_option *option,
+                                struct str from, struct str to)
+{
+    bool is_duration = str_eq(option->type, STR_LIT("duration"));
+    bool (*parse)(struct str text, int64_t * out) =
+        is_duration ? units_duration : units_size;
+    int64_t before;
+    int64_t after;
+
+    return (is_duration || str_eq(option->type, STR_LIT("bytes"))) &&
+           parse(from, &before) && parse(to, &after) && before == after;
+}
+
+/* A processor that tells its sources apart has a path for each of them, so the
+ * paths may change places together with the sources. */
+static bool plan_keeps_option(const struct pipeline *now,
+                              const struct pipeline *wanted,
+                              const struct settings_plugin *plugin,
+                              const struct plugin_option *option)
+{
+    struct jsonscan_value from =
+        settings_option_value(option, now->processor.options);
+    struct jsonscan_value to =
+        settings_option_value(option, plugin->spec.options);
+    bool is_kept = true;
+
+    if (!plan_nests_sources(now) || (option->roles & PLUGIN_OPTION_PATH) == 0) {
+        return plan_option_is_same(plugin, option->name, &from, &to) ||
+               plan_is_same_amount(option, from.text, to.text);
+    }
+    for (int32_t i = 0; i < now->sources_count; i++) {
+        struct jsonscan_value before = plan_value_for_source(from, i);
+        struct jsonscan_value after = plan_value_for_source(
+            to, plan_find_source(wanted, now->sources[i]));
+
+        is_kept &= plan_option_is_same(plugin, option->name, &before, &after);
+    }
+    return is_kept;
+}
+
+/* The cause and its consequence. Null: the state stays valid.
+ * declared: has the wanted processor, if there is one. */
+static struct str plan_explain_stranding(const struct pipeline *now,
+                                         const struct pipeline *wanted,
+                                         const struct settings_lineup *declared,
+                                         struct arena *arena)
+{
+    const struct settings_plugin *plugin = declared->items;
+
+    if (declared->count == 0 ||
+        !str_eq(plugin->spec.plugin, now->processor.plugin)) {
+        return arena_printf(arena,
+                            "by the processor %s, so the records and results "
+                            "that wait in it may never be written",
+                            now->processor.plugin.ptr);
+    }
+    for (int32_t i = 0; plan_nests_sources(now) && i < now->sources_count;
+         i++) {
+        if (!pipeline_has_source(wanted, now->sources[i])) {
+            return arena_printf(arena,
+                                "with the source %s, so the records that wait "
+                                "in it will find no partner",
+                                now->sources[i].ptr);
+        }
+    }
+    for (int32_t i = 0; i < plugin->with_roles_count; i++) {
+        const struct plugin_option *option = &plugin->with_roles[i];
+
+        if ((option->roles & PLUGIN_OPTION_STATE) != 0 &&
+            !plan_keeps_option(now, wanted, plugin, option)) {
+            return arena_printf(arena,
+                                "with another `%.*s`, so the results around "
+                                "the change will be incomplete or wrong",
+                                STR_ARG(option->name));
+        }
+    }
+    return STR_NULL;
+}
+
+void plan_warn_of_state(const struct plan_work *work, struct plan_item *item)
+{
+    const struct settings_pipeline *wanted = item->pipeline.wanted;
+    const struct pipeline *now =
+        pipelines_find(work->input->state->topics.pipelines, item->name);
+    struct arena *arena = work->arena;
+    struct str reason = now == NULL || !pipeline_has_state(now)
+                            ? STR_NULL
+                            : plan_explain_stranding(now, wanted->pipeline,
+                                                     wanted->processor, arena);
+
+    if (!str_is_null(reason) && plan_may_have_entries(work, now)) {
+        plan_warn(arena, item,
+                  arena_printf(
+                      arena,
+                      "its state was built %s. To process the sources again, "
+                      "which repeats their output, apply this change with "
+                      "paused = true, run %s, and apply it without `paused`",
+                      reason.ptr,
+                      pipeline_rewind_commands(wanted->pipeline, arena)));
+    }
+}
