@@ -175,6 +175,25 @@ static bool workers_await_time(struct workers_entry *entry,
     return true;
 }
 
+/* The worker cannot report this in time, because it is waiting for the leader.
+ * Its successor starts when the partition returns. */
+static void workers_note_leaderless(struct workers_entry *entry,
+                                    const struct pipeline *pipeline,
+                                    const struct image *image)
+{
+    for (int32_t i = 0; i < pipeline->sources_count; i++) {
+        const struct topic *topic =
+            image_resolve(image, image_find_topic(image, pipeline->sources[i]));
+
+        for (int32_t p = 0; topic != NULL && p < topic->partitions_count; p++) {
+            if (topic->partitions[p].leader < 0) {
+                workers_status_leaderless(entry, pipeline->sources[i], p);
+                return;
+            }
+        }
+    }
+}
+
 static void workers_follow(struct workers_entry *entry,
                            const struct pipeline *pipeline,
                            const struct image *image)
@@ -187,6 +206,10 @@ static void workers_follow(struct workers_entry *entry,
     entry->must_renew |=
         has_changed || (entry->was_offline && !survey.is_offline);
     entry->was_offline = survey.is_offline;
+    if (survey.is_offline && pipeline_asks_late(pipeline) &&
+        entry->status.state == WORKER_RUNNING) {
+        workers_note_leaderless(entry, pipeline, image);
+    }
     /* The old process must end before its successor starts. */
     if (worker_process_watch(process, entry->must_renew)) {
         return;

@@ -116,6 +116,9 @@ enum { WORKER_LATE_MS = 3600 * 1000 };
     "To correct the results, or to process history, rewind the pipeline and "  \
     "delete its state; history must be in the order of time"
 
+/* A format; it takes a source, its partition and holdup_text(). */
+#define WORKER_WAIT_TEXT "its results wait because the source \"%.*s-%d\" %s"
+
 /* "running" */
 const char *worker_state_name(enum worker_state state);
 

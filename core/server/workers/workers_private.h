@@ -59,6 +59,9 @@ extern const struct worker_type workers_status_type;
 
 /* state: not WORKER_FAILING or WORKER_WAITING. */
 void workers_status_set(struct workers_entry *entry, enum worker_state state);
+/* Says that the clock waits for this partition. */
+void workers_status_leaderless(struct workers_entry *entry, struct str source,
+                               int32_t partition);
 /* reason: copied. */
 void workers_status_wait(struct workers_entry *entry, const char *reason);
 

@@ -286,25 +286,43 @@ static void workers_status_half_deleted(struct workers_entry *entry,
     }
 }
 
+/* remedy: NULL if the wait is not a problem. */
+static void workers_status_hold(struct workers_entry *entry, struct str text,
+                                const char *remedy)
+{
+    struct worker_status *status = &entry->status;
+
+    (void)why_set(&status->wait, ERR_BUSY, "%.*s", STR_ARG(text));
+    if (remedy != NULL && status->wait_remedy == NULL) {
+        trace(TRACE_INFO, "pipeline \"%s\": %s; %s", entry->name,
+              status->wait.text, remedy);
+    }
+    status->wait_remedy = remedy;
+}
+
+void workers_status_leaderless(struct workers_entry *entry, struct str source,
+                               int32_t partition)
+{
+    struct why why;
+
+    (void)why_set(&why, ERR_BUSY, WORKER_WAIT_TEXT, STR_ARG(source), partition,
+                  holdup_text(HOLDUP_NO_LEADER));
+    workers_status_hold(entry, str_of(why.text),
+                        holdup_remedy(HOLDUP_NO_LEADER));
+}
+
 static void workers_status_clock(struct workers_entry *entry,
                                  const struct jsontree *row)
 {
-    struct worker_status *status = &entry->status;
     enum holdup_cause cause = (enum holdup_cause)jsontree_number(row, "cause");
-    bool was_problem = status->wait_remedy != NULL;
+    const char *remedy =
+        cause == HOLDUP_NONE
+            ? "`tidemark pipeline list` shows whether that is paused or behind"
+            : holdup_remedy(cause);
 
-    (void)why_set(&status->wait, ERR_BUSY, "%.*s", STR_ARG(row->first->text));
-    status->wait_remedy = NULL;
-    if (jsontree_member(row, "is_problem")->whole != 0) {
-        status->wait_remedy = cause == HOLDUP_NONE
-                                  ? "`tidemark pipeline list` shows whether "
-                                    "that is paused or behind"
-                                  : holdup_remedy(cause);
-    }
-    if (status->wait_remedy != NULL && !was_problem) {
-        trace(TRACE_INFO, "pipeline \"%s\": %s; %s", entry->name,
-              status->wait.text, status->wait_remedy);
-    }
+    workers_status_hold(entry, row->first->text,
+                        jsontree_member(row, "is_problem")->whole != 0 ? remedy
+                                                                       : NULL);
 }
 
 static void workers_status_log(struct workers_entry *entry,

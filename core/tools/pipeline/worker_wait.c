@@ -15,8 +15,7 @@ static void wait_explain_partition(const struct worker *worker, int32_t place,
     const struct merger_input *input = &worker->merger.inputs[place];
 
     wait->cause = worker->merger.clocks[place].cause;
-    (void)why_set(&wait->text, ERR_NONE,
-                  "its results wait because the source \"%.*s-%" PRId32 "\" %s",
+    (void)why_set(&wait->text, ERR_NONE, WORKER_WAIT_TEXT,
                   STR_ARG(worker->source_names[input->source]),
                   input->fetched->index, holdup_text(wait->cause));
 }

@@ -18,10 +18,9 @@ from mirrors import setting
 from placing import moves, place, reassign
 from records import batch
 from reports import rows, sql
-from sick_disks import start_with_disks
+from slow import SlowDisk
 from volumes import BYTES, RESERVE, Shared
 
-slow = pytest.mark.slow
 WINDOW = "{ 'window', size = '1s', grace = '2s' }"
 CONFIG = """
 topics, pipelines = {}, {}
@@ -148,6 +147,7 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     assert "results wait" not in scene.doctor()
     victim.stop()
     scene.waits_for("thin", '"thin-1" has too few in-sync replicas')
+    scene.waits_for("offline", '"offline-1" has no leader')
     scene.send("sifted", 0, now_ms(), b"bad")
     scene.waits_for("sifted", '"sifted-0" refuses records that its plugins')
     time_ms = now_ms()
@@ -178,12 +178,19 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     assert not rows(node, "consume", "unpaid", "--to", "end")
 
 
-@slow
+def start(cluster, victim, shim):
+    for node in cluster:
+        node.spawn(**(shim if node is victim else {}))
+    assert all(node.serves() for node in cluster)
+    cluster.wait_brokers()
+
+
+@pytest.mark.slow
 def test_windows_wait_for_a_disk_that_hangs(new_cluster):
     cluster = new_cluster()
-    disks = start_with_disks(cluster)
-    node = cluster.controller()
-    other, victim = cluster.others(node)
+    node, other, victim = cluster
+    disk = SlowDisk(victim.folder)
+    start(cluster, victim, disk.env)
     safe = [node.id, other.id]
     place(cluster, "stuck", [node.id], [victim.id])
     place(cluster, "sifted.dlq", [victim.id])
@@ -191,14 +198,14 @@ def test_windows_wait_for_a_disk_that_hangs(new_cluster):
         place(cluster, topic, safe)
     scene = Scene(cluster, node, SIFTED + 'topics.stuck = {} count "stuck"')
     scene.spare(safe, "stuck", "sifted.dlq")
-    disks[victim.id].set(sync_ms=9000)
+    disk.set(sync_ms=9000)
     time_ms = now_ms() + 1000
     scene.send("stuck", 1, time_ms)
     scene.send("sifted", 0, time_ms, b"bad")
     scene.store("stuck", 0, time_ms)
     for name in "stuck", "sifted":
         scene.waits_for(name, "takes over 5 s to store a batch")
-    disks[victim.id].set(sync_ms=0)
+    disk.set(sync_ms=0)
     scene.check(stuck=2)
 
 
@@ -206,19 +213,17 @@ def test_windows_wait_for_a_full_disk(new_cluster):
     cluster = new_cluster()
     node, other, victim = cluster
     volume = Shared(victim.disk, BYTES, victim.folder / "taken")
-    for it in cluster:
-        it.spawn(**(volume.start if it is victim else {}))
-    assert all(it.serves() for it in cluster)
-    cluster.wait_brokers()
+    start(cluster, victim, volume.start)
     safe = [node.id, other.id]
     place(cluster, "full", [node.id], [victim.id])
     place(cluster, "quiet", safe)
     scene = Scene(cluster, node, 'topics.full = {} count "full"')
     scene.spare(safe, "full")
     volume.fill(but=RESERVE - 4096)
-    with victim.connect() as raw:  # these windows never close
-        until("the disk is full", lambda: calls.produce(raw, "full", batch(
-            [b"1"], timestamp=now_ms() + 600_000), 1)["ErrorCode"], pause=0.2)
+    later = batch([b"1"], timestamp=now_ms() + 600_000)  # its window stays open
+    with victim.connect() as raw:
+        until("the disk is full", lambda: calls.produce(
+            raw, "full", later, partition=1)["ErrorCode"], pause=0.2)
     time_ms = now_ms()
     scene.send("full", 1, time_ms)
     scene.waits_for("full", '"full-1" refuses records because its disk')
@@ -230,12 +235,12 @@ def test_windows_wait_for_a_full_disk(new_cluster):
 
 @pytest.fixture
 def alone(new_cluster):
-    def start():
+    def start_one():
         cluster = new_cluster(1)
         cluster.configure(peers=[])
         cluster[1].start()
         return cluster
-    return start
+    return start_one
 
 
 def test_windows_wait_for_a_plugin_and_for_retries_after_a_start(alone):
