@@ -206,10 +206,6 @@ static void workers_follow(struct workers_entry *entry,
     entry->must_renew |=
         has_changed || (entry->was_offline && !survey.is_offline);
     entry->was_offline = survey.is_offline;
-    if (survey.is_offline && pipeline_asks_late(pipeline) &&
-        entry->status.state == WORKER_RUNNING) {
-        workers_note_leaderless(entry, pipeline, image);
-    }
     /* The old process must end before its successor starts. */
     if (worker_process_watch(process, entry->must_renew)) {
         return;
@@ -233,6 +229,10 @@ static void workers_follow(struct workers_entry *entry,
             attachment_copy(&pipeline->processor, &process->arena);
         worker_process_start(process, entry->name,
                              workers_input(entry, pipeline, image));
+    }
+    if (survey.is_offline && pipeline_asks_late(pipeline) &&
+        entry->status.state <= WORKER_RUNNING) {
+        workers_note_leaderless(entry, pipeline, image);
     }
 }
 

@@ -62,7 +62,7 @@ void workers_status_wait(struct workers_entry *entry, const char *reason)
 struct str workers_explain(const struct worker_status *status,
                            const struct pipeline *pipeline, struct arena *arena)
 {
-    if (status->state == WORKER_RUNNING && status->wait_remedy != NULL) {
+    if (status->error.text[0] == '\0' && status->wait_remedy != NULL) {
         return arena_printf(arena, "%s; %s", status->wait.text,
                             status->wait_remedy);
     }

@@ -18,7 +18,7 @@ from mirrors import setting
 from placing import moves, place, reassign
 from records import batch
 from reports import rows, sql
-from slow import SlowDisk
+from slow import blocking
 from volumes import BYTES, RESERVE, Shared
 
 WINDOW = "{ 'window', size = '1s', grace = '2s' }"
@@ -147,7 +147,8 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     assert "results wait" not in scene.doctor()
     victim.stop()
     scene.waits_for("thin", '"thin-1" has too few in-sync replicas')
-    scene.waits_for("offline", '"offline-1" has no leader')
+    scene.until("it names the missing leader", "error like '%offline%no leader%' "
+                "from pipelines where name = 'p_offline'")
     scene.send("sifted", 0, now_ms(), b"bad")
     scene.waits_for("sifted", '"sifted-0" refuses records that its plugins')
     time_ms = now_ms()
@@ -189,8 +190,8 @@ def start(cluster, victim, shim):
 def test_windows_wait_for_a_disk_that_hangs(new_cluster):
     cluster = new_cluster()
     node, other, victim = cluster
-    disk = SlowDisk(victim.folder)
-    start(cluster, victim, disk.env)
+    start(cluster, victim, blocking(
+        victim, 9, "sync", "/log/stuck-:/log/sifted.dlq-", times=2))
     safe = [node.id, other.id]
     place(cluster, "stuck", [node.id], [victim.id])
     place(cluster, "sifted.dlq", [victim.id])
@@ -198,14 +199,13 @@ def test_windows_wait_for_a_disk_that_hangs(new_cluster):
         place(cluster, topic, safe)
     scene = Scene(cluster, node, SIFTED + 'topics.stuck = {} count "stuck"')
     scene.spare(safe, "stuck", "sifted.dlq")
-    disk.set(sync_ms=9000)
+    (victim.folder / "arm").touch()
     time_ms = now_ms() + 1000
     scene.send("stuck", 1, time_ms)
     scene.send("sifted", 0, time_ms, b"bad")
     scene.store("stuck", 0, time_ms)
     for name in "stuck", "sifted":
         scene.waits_for(name, "takes over 5 s to store a batch")
-    disk.set(sync_ms=0)
     scene.check(stuck=2)
 
 
