@@ -140,7 +140,9 @@ void clock_note_fetch(struct clock_partition *part,
     bool is_refused = holdup_is_refusal(holdup.cause);
 
     part->cause = holdup.cause;
-    part->is_held_up = is_refused || holdup.behind_ms >= HOLDUP_STALL_MS;
+    /* A barrier does not count, because it ends only if the worker reads on. */
+    part->is_held_up = is_refused || (holdup.cause == HOLDUP_MIRROR &&
+                                      holdup.behind_ms >= HOLDUP_STALL_MS);
     part->end = fetch->high_watermark;
     part->is_at_end = !is_refused && fetch->sent_ms != 0 &&
                       fetch->position >= fetch->high_watermark;

@@ -36,7 +36,7 @@ struct clock_partition {
     int64_t asked_ms;  /* the wall time up to which that end is complete */
     int64_t end;       /* its high watermark */
     enum holdup_cause cause; /* why it is not current */
-    bool is_held_up;         /* by a refusal or a long delay */
+    bool is_held_up;         /* by a refusal or a lagging mirror */
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;
     int64_t seen_end;

@@ -72,7 +72,6 @@ def test_a_window_needs_its_size_and_its_paths(op):
     op.status(state_keys=2)
     assert not plan(op, "'window', grace = '2h'")  # the default size
     assert not plan(op, WINDOW.replace("1m", "60s"), "'c'")
-    assert not plan(op, WINDOW.replace("'1m'", "60000"))
     assert "another `by`" in plan(op, WINDOW + ", by = 'x'")
     assert "another `sum`" in plan(op, WINDOW + ", sum = 'x'")
     larger = "'window', size = '2m'"

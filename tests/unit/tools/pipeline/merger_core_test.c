@@ -176,7 +176,8 @@ static void live_records_wait_for_a_holdup_if_memory_is_tight(void **state)
     pair.parts[1].holdup.cause = HOLDUP_REPLICAS;
     assert_int_equal(step(&pair, 0, false), 0);
     assert_int_equal(step(&pair, 0, true), WAITS);
-    pair.parts[1].holdup.cause = HOLDUP_NONE;
+    pair.parts[1].holdup =
+        (struct holdup){.cause = HOLDUP_BARRIER, .behind_ms = INT64_MAX};
     assert_int_equal(step(&pair, 0, true), 0);
     merger_fini(&pair.merger);
 }
