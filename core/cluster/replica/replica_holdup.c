@@ -111,7 +111,7 @@ struct holdup replica_holdup(const struct replica *replica,
 
     facts.is_copy = mirror_is_read_only(topic->settings.mirror);
     facts.is_at_barrier = barrier_pauses(topic->barrier) ||
-                          limit < replica_high_watermark(replica);
+                          limit < log_visible_end(replica->log);
     holdup = holdup_judge(&facts, replica_holdup_now_ms());
     holdup.retried_from = atomic_load(&replica->holdups.retried_from);
     holdup.retried_end = atomic_load(&replica->holdups.retried_end);
