@@ -95,8 +95,6 @@ bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
  * after the pipelines. */
 void plan_check_masked_reads(struct plan_work *work);
 
-void plan_refuse_masked_reads(struct plan_work *work);
-
 /* plan_pipeline_state_core.c: warns if the change strands the stored state. */
 void plan_warn_of_state(const struct plan_work *work, struct plan_item *item);
 

@@ -30,13 +30,13 @@ struct clock_progress {
 
 struct clock_partition {
     int64_t newest_ms; /* its highest trusted timestamp, or CLOCK_HELD */
-    bool has_next;     /* a fetched record waits */
-    int64_t next_ms;   /* that record's time in the merge */
-    bool is_at_end;    /* it is fetched to its end, and refuses no records */
-    int64_t asked_ms;  /* the wall time up to which that end is complete */
+    int64_t next_ms;   /* the next record's time in the merge */
     int64_t end;       /* its high watermark */
+    int64_t asked_ms;  /* the wall time up to which that end is complete */
+    bool has_next;     /* a fetched record waits */
+    bool is_at_end;    /* it is fetched to its end, and refuses no records */
+    bool is_held_up;   /* by a refusal or a lagging mirror */
     enum holdup_cause cause; /* why it is not current */
-    bool is_held_up;         /* by a refusal or a lagging mirror */
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;
     int64_t seen_end;

@@ -44,14 +44,15 @@ static struct worker_wait wait_find(const struct worker *worker, int64_t due_ms)
     const struct merger *merger = &worker->merger;
     bool is_overdue = due_ms < merger->wall_ms - WAIT_OVERDUE_MS;
     int32_t place = clock_find_holdup(merger->clocks, merger->count, due_ms);
+    bool is_refused =
+        place >= 0 && holdup_is_refusal(merger->clocks[place].cause);
     struct worker_wait wait = {0};
     struct writers_blame blame;
 
-    if (place >= 0 && holdup_is_refusal(merger->clocks[place].cause)) {
-        wait_explain_partition(worker, place, &wait);
-    } else if (is_overdue && worker_writers_blame(worker, due_ms, &blame)) {
+    if (!is_refused && is_overdue &&
+        worker_writers_blame(worker, due_ms, &blame)) {
         wait_explain_writer(&blame, &wait);
-    } else if (is_overdue && place >= 0) {
+    } else if (is_refused || (is_overdue && place >= 0)) {
         wait_explain_partition(worker, place, &wait);
     }
     return wait;

@@ -21,17 +21,17 @@ from reports import rows, sql
 from slow import blocking
 from volumes import BYTES, RESERVE, Shared
 
-WINDOW = "{ 'window', size = '1s', grace = '2s' }"
 CONFIG = """
 topics, pipelines = {}, {}
+local WINDOW = { "window", size = "1s", grace = "2s" }
 local function count(source)
   topics[source .. "_out"] = {}
   pipelines["p_" .. source] =
-    { from = source, to = source .. "_out", processor = %s }
+    { from = source, to = source .. "_out", processor = WINDOW }
 end
 topics.quiet = {}
 count "quiet"
-""" % WINDOW
+"""
 SIFTED = """topics.sifted = { serializers = {
   { "picky", on_error = "dead_letter" } } } count "sifted"
 """
@@ -108,7 +108,8 @@ class Scene:
         query = f"pid from pipelines where name = 'p_{pipeline}' and pid > 0"
         [(pid,)] = until("it has a worker", lambda: self.select(query))
         os.kill(pid, signal.SIGKILL)
-        until("it has another", lambda: self.select(query) not in ([], [(pid,)]))
+        until("it has another",
+              lambda: self.select(query) not in ([], [(pid,)]))
 
     def check(self, **counts):
         assert not any(producer.flush(60) for producer in self.producers)
@@ -133,7 +134,8 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     for topic in "quiet", "copied", "payments", "sifted":
         place(cluster, topic, safe)
     scene = Scene(cluster, node, SIFTED + """
-      topics.thin, topics.offline, topics.orders, topics.payments = {}, {}, {}, {}
+      topics.thin, topics.offline = {}, {}
+      topics.orders, topics.payments = {}, {}
       topics.copied, topics.paid, topics.unpaid, topics.delayed = {}, {}, {}, {}
       views = { seen = { from = "thin" } }
       count "thin" count "seen" count "copied" count "offline"
@@ -147,7 +149,7 @@ def test_windows_wait_for_missing_replicas_and_leaders(cluster):
     assert "results wait" not in scene.doctor()
     victim.stop()
     scene.waits_for("thin", '"thin-1" has too few in-sync replicas')
-    scene.until("it names the missing leader", "error like '%offline%no leader%' "
+    scene.until("it names the cause", "error like '%offline%no leader%' "
                 "from pipelines where name = 'p_offline'")
     scene.send("sifted", 0, now_ms(), b"bad")
     scene.waits_for("sifted", '"sifted-0" refuses records that its plugins')
