@@ -211,6 +211,7 @@ def test_windows_wait_for_a_disk_that_hangs(new_cluster):
     scene.check(stuck=2)
 
 
+@pytest.mark.slow
 def test_windows_wait_for_a_full_disk(new_cluster):
     cluster = new_cluster()
     node, other, victim = cluster
