@@ -4,12 +4,11 @@
  * The first line is a path, the rest the text. What was read and written once
  * must be the same when it is read and written again; a value that was set must
  * be found. */
-#include "base/jsonscan.h"
+#include "base/jsonpath.h"
 #include "base/must.h"
 #include "base/registry.h"
 #include "plugin/host/plugin_globals.h"
 #include "plugin/lua/vm.h"
-#include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm_json.h"
 #include "plugin/tm/tm_msgpack.h"
@@ -71,23 +70,16 @@ static bool edit(lua_State *lua, const struct input *input, const char *how)
 
 static void change(lua_State *lua, const struct input *input)
 {
-    struct str json = registry_payload(input->text);
-    char room[JSON_PATH_BYTES_MAX];
-    struct str path =
-        input->path.len > 1 && json_path_has_root(json, input->path)
-            ? json_path_plain(lua, json, input->path, room)
-            : input->path;
-    struct jsonscan_value value;
-    bool failed;
+    struct jsonpath_search found = {0};
 
     lua_newtable(lua);
     lua_pushlstring(lua, input->path.ptr, input->path.len);
     lua_pushinteger(lua, 77);
     lua_rawset(lua, -3);
     if (edit(lua, input, "set")) {
-        must(jsonscan_find(registry_payload(tm_check_str(lua, -1)), path,
-                           &value, &failed));
-        must(str_eq(value.text, STR_LIT("77")));
+        must(jsonpath_find(&found, registry_payload(tm_check_str(lua, -1)),
+                           input->path));
+        must(str_eq(found.value.text, STR_LIT("77")));
     }
     lua_settop(lua, 0);
     lua_newtable(lua);
