@@ -1,5 +1,6 @@
 /* plan_fields.c - checks the paths of an item against the subject TOPIC-value.
- * It stands in for plan_paths.c while the topic has no records. */
+ * It stands in for plan_paths.c while the topic has no records. It also finds
+ * paths that end at a wrapper of Protobuf where one value is needed. */
 #include "config/trial/plan_look_private.h"
 
 #include "base/args.h"
@@ -152,4 +153,99 @@ void plan_fields_check(const struct plan_look *look, struct plan_item *item,
         fields_check_view(&check, item->view.wanted->view);
     }
     fields_check_masks(&check);
+}
+
+/* --- wrappers --- */
+
+const struct logical_type *
+plan_fields_find_wrapper(const struct plan_look *look, struct str topic,
+                         struct str path, struct arena *arena)
+{
+    const struct registry_version *latest = subjects_latest(
+        look->registry, arena_printf(arena, "%.*s-value", STR_ARG(topic)),
+        false);
+    const struct registry_schema *schema =
+        latest == NULL
+            ? NULL
+            : registry_find_schema(look->registry, latest->schema_id);
+
+    return schema == NULL ? NULL : schema_fields_find_wrapper(schema, path);
+}
+
+static void fields_check_wrapped_tests(const struct plan_look *look,
+                                       struct plan_item *item,
+                                       struct arena *arena)
+{
+    const struct where *where = &item->view.wanted->view->where;
+
+    for (size_t i = 0; i < where->count; i++) {
+        const struct condition *c = &where->conditions[i];
+        bool tests_value =
+            c->values_count > 0 || !str_is_null(c->min.text) ||
+            !str_is_null(c->max.text) || !str_is_null(c->prefix) ||
+            !str_is_null(c->contains) || c->must_be_user || c->must_be_role;
+        const struct logical_type *type =
+            c->place == CONDITION_JSON && tests_value
+                ? plan_fields_find_wrapper(look, item->view.source, c->name,
+                                           arena)
+                : NULL;
+
+        if (type != NULL) {
+            plan_warn(
+                arena, item,
+                arena_printf(arena, "where matches no record: %s",
+                             logical_advise_path(type, c->field, arena).ptr));
+        }
+    }
+}
+
+/* Returns whether it has warned. */
+static bool fields_check_wrapped_option(const struct plan_look *look,
+                                        const struct settings_plugin *plugin,
+                                        struct str topic,
+                                        struct plan_item *item,
+                                        struct arena *arena)
+{
+    const char *option = traits_find_scalar_option(plugin->spec.plugin);
+    const struct logical_type *type = NULL;
+    struct jsonscan_value path;
+
+    if (option != NULL &&
+        plan_option_find(plugin->spec.options, str_of(option), &path) &&
+        path.kind == JSONSCAN_TEXT) {
+        type = plan_fields_find_wrapper(look, topic, path.text, arena);
+    }
+    /* A partitioner hashes the bytes of a Date. */
+    if (type == NULL ||
+        (type->kind == LOGICAL_DATE && plan_item_is_partitioner(item))) {
+        return false;
+    }
+    plan_warn(arena, item,
+              arena_printf(arena,
+                           "the option %s of %.*s needs one value, but %s",
+                           option, STR_ARG(plugin->spec.plugin),
+                           logical_advise_path(type, path.text, arena).ptr));
+    return true;
+}
+
+void plan_fields_check_wrappers(const struct plan_look *look,
+                                struct plan_item *item, struct arena *arena)
+{
+    const struct settings_plugin *partitioner = item->topic.partitioner.wanted;
+    const struct settings_pipeline *wanted = item->pipeline.wanted;
+    bool is_done = item->kind != PLAN_PIPELINE || wanted->processor == NULL ||
+                   wanted->processor->count == 0;
+
+    if (item->kind == PLAN_VIEW) {
+        fields_check_wrapped_tests(look, item, arena);
+    }
+    if (plan_item_is_partitioner(item) && partitioner != NULL) {
+        (void)fields_check_wrapped_option(look, partitioner, item->name, item,
+                                          arena);
+    }
+    for (int32_t i = 0; !is_done && i < wanted->pipeline->sources_count; i++) {
+        is_done = fields_check_wrapped_option(look, wanted->processor->items,
+                                              wanted->pipeline->sources[i],
+                                              item, arena);
+    }
 }

@@ -343,6 +343,14 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
  * topic's schema lacks. */
 void plan_fields_check(const struct plan_look *look, struct plan_item *item,
                        struct arena *arena);
+/* Warns of a view's test, by-field's `field` or window's `sum` that
+ * names a wrapper of Protobuf instead of its value. It needs no records. */
+void plan_fields_check_wrappers(const struct plan_look *look,
+                                struct plan_item *item, struct arena *arena);
+/* schema_fields_find_wrapper() for the latest version of TOPIC-value. */
+const struct logical_type *
+plan_fields_find_wrapper(const struct plan_look *look, struct str topic,
+                         struct str path, struct arena *arena);
 
 /* plan_errors.c: keeps the plugin's first error. reason: may be null. */
 void plan_errors_note(struct look_plugin *plugin, struct str reason);

@@ -6,7 +6,7 @@
 #include "config/plan/plan_private.h"
 #include "config/trial/plan_zeros.h"
 #include "config/settings/settings_schemas.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 #include "plugin/lua/lexer.h"
 #include "plugin/view/topic_view_core.h"
 
@@ -82,8 +82,10 @@ static void paths_add_range(struct look_paths *paths,
 }
 
 static void paths_add_view(struct look_paths *paths,
-                           const struct topic_view *view, struct arena *arena)
+                           const struct plan_item *item, struct arena *arena)
 {
+    const struct topic_view *view = item->view.wanted->view;
+
     for (size_t i = 0; i < view->where.count; i++) {
         const struct condition *at = &view->where.conditions[i];
 
@@ -94,7 +96,11 @@ static void paths_add_view(struct look_paths *paths,
                                           .name = at->name,
                                           .must_exist = true},
                       arena);
-            paths_add_range(paths, at, arena);
+            /* A wrapper gets a better warning from plan_fields.c. */
+            if (!plan_fields_find_wrapper(paths->look, item->view.source,
+                                          at->name, arena)) {
+                paths_add_range(paths, at, arena);
+            }
         }
     }
     for (size_t i = 0; i < view->select.count; i++) {
@@ -169,7 +175,7 @@ struct look_paths plan_paths_of(const struct plan_look *look,
                             .cleanup.run = paths_free_masks};
     arena_on_reset(arena, &paths.masks->cleanup);
     if (item->kind == PLAN_VIEW) {
-        paths_add_view(&paths, item->view.wanted->view, arena);
+        paths_add_view(&paths, item, arena);
     }
     for (int32_t i = 0; i < item->lineup->count; i++) {
         struct traits traits = settings_traits(item->chain[i].wanted);
@@ -222,7 +228,7 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
         const struct registry_schema *schema =
             decoder_find(decoder, record.value);
         bool is_binary = schema != NULL && schema->type != REGISTRY_JSON;
-        struct json_decimals decimals = {0};
+        struct json_marks marks = {0};
         struct arena arena = {0};
         size_t kept = 0;
         struct why why;
@@ -230,14 +236,14 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
         paths_find_in_schema(paths, decoder, record.value);
         if (is_binary) { /* a value that does not fit keeps its bytes */
             (void)!decoder_json_marked(schema, record.value, &arena,
-                                       &record.value, &decimals, &why);
+                                       &record.value, &marks, &why);
         }
         for (size_t i = 0; i < paths->count; i++) {
             const struct look_path *at = &paths->items[i];
 
             if (at->is_unknown ||
                 !where_matches_decoded(is_binary ? &at->binary_test : &at->test,
-                                       &record, &decimals, &nobody)) {
+                                       &record, &marks, &nobody)) {
                 paths->items[kept++] = *at;
             }
         }

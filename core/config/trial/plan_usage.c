@@ -692,6 +692,7 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
         struct str topic = plan_item_stored_topic(&items[i]);
 
         plan_zeros_look(look, &items[i], arena);
+        plan_fields_check_wrappers(look, &items[i], arena);
         if (usage_is_tried(&items[i]) &&
             plan_look_count_records(map_find(&usage.topics, topic)) == 0) {
             plan_fields_check(look, &items[i], arena);

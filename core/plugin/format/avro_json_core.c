@@ -41,7 +41,9 @@ static void avro_json_scalar(struct json_out *out, struct avro_cursor *cursor,
         avro_json_mark_branch(out, declared, type);
     }
     if (type->logical == AVRO_DECIMAL) {
-        json_out_mark_decimal(out);
+        json_out_mark_logical(out, LOGICAL_ID_DECIMAL);
+    } else if (out->marks.wants_times && avro_is_time(type)) {
+        json_out_mark_logical(out, type->logical_id);
     }
     if (type->logical != AVRO_PLAIN) {
         scalar.bytes = avro_logical_text(type, scalar.bytes, text);

@@ -23,7 +23,7 @@ static struct hide_choice hide_find_kind(const struct avro_type *type,
     for (size_t i = 0; i < (is_union ? type->count : 1); i++) {
         const struct avro_type *at = is_union ? type->members[i].type : type;
 
-        if (at->kind == kind && str_is_null(at->logical_name)) {
+        if (at->kind == kind && at->logical_id == 0) {
             return (struct hide_choice){at, i};
         }
     }
@@ -62,10 +62,10 @@ static void hide_write_plain_zero(struct mask *mask,
     if (type->kind == AVRO_BYTES && type->logical == AVRO_DECIMAL) {
         hide_write_avro_text(mask, STR_LIT("\0"));
     } else if (type->kind == AVRO_BYTES &&
-               str_eq(type->logical_name, STR_LIT("big-decimal"))) {
+               avro_logical_of(type)->kind == LOGICAL_BIG_DECIMAL) {
         hide_write_avro_text(mask, STR_LIT("\2\0\0"));
     } else if (type->kind == AVRO_STRING &&
-               str_eq(type->logical_name, STR_LIT("uuid"))) {
+               avro_logical_of(type)->kind == LOGICAL_UUID) {
         hide_write_avro_text(mask, STR_LIT(HIDE_NIL_UUID));
     } else if (mask_has_room(mask, bytes)) {
         memset(writer_take(&mask->out, bytes), 0, bytes);
@@ -189,7 +189,7 @@ void avro_mask_write(struct mask *mask, struct avro_cursor *cursor,
         mask_copy(mask, begin, cursor->rest.ptr);
         avro_mask_write(mask, cursor, type, place);
     } else if (type->kind == AVRO_RECORD) {
-        if (str_eq(type->logical_name, STR_LIT("variant"))) {
+        if (avro_logical_of(type)->kind == LOGICAL_PACKED) {
             mask_fail(mask, MASK_INTO_BYTES);
         }
         for (size_t i = 0; i < type->count && mask_has_room(mask, 0); i++) {
@@ -225,7 +225,7 @@ struct str avro_mask_name_zero(const struct avro_type *type,
     if (type->kind == AVRO_ENUM && type->count > 0) {
         return type->members[0].name;
     }
-    if (str_eq(type->logical_name, STR_LIT("uuid"))) {
+    if (avro_logical_of(type)->kind == LOGICAL_UUID) {
         return STR_LIT(HIDE_NIL_UUID);
     }
     return names[type->kind] == NULL || type->logical == AVRO_DECIMAL

@@ -230,16 +230,17 @@ static bool parse_members(struct parser *parser, const struct jsontree *list,
 static bool parse_logical(const struct parser *parser,
                           const struct jsontree *json, struct avro_type *type)
 {
-    struct str name = parse_text(json, "logicalType");
+    enum logical_kind kind =
+        logical_types[logical_find_avro(parse_text(json, "logicalType"))].kind;
     int64_t precision = jsontree_number(json, "precision");
     int64_t scale = jsontree_member(json, "scale")->kind == JSONTREE_NULL
                         ? 0
                         : jsontree_number(json, "scale");
 
-    if (str_eq(name, STR_LIT("uuid")) && type->count == AVRO_UUID_BYTES) {
+    if (kind == LOGICAL_UUID && type->count == AVRO_UUID_BYTES) {
         type->logical = AVRO_UUID;
     }
-    if (!str_eq(name, STR_LIT("decimal")) || precision < 1 || scale < 0 ||
+    if (kind != LOGICAL_DECIMAL || precision < 1 || scale < 0 ||
         scale > precision) {
         return true;
     }
@@ -386,8 +387,8 @@ static void detail_type(const struct parser *parser, const struct datum *json,
         type = parse_find(parser, name);
     }
     if (type != NULL && type->kind == kind && !str_is_null(logical)) {
-        ((struct avro_type *)(uintptr_t)type)->logical_name =
-            format_join(parser->memory, STR_NULL, logical);
+        ((struct avro_type *)(uintptr_t)type)->logical_id =
+            logical_find_avro(logical);
     }
     if (json->kind == DATUM_ARRAY) {
         detail_members(parser, json, AVRO_UNION, type, space);

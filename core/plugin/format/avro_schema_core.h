@@ -5,6 +5,7 @@
 
 #include "base/jsontree.h"
 #include "plugin/format/datum_core.h"
+#include "plugin/format/logical_core.h"
 
 enum avro_kind {
     AVRO_NULL,
@@ -41,15 +42,30 @@ struct avro_member {
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
-    int scale;               /* of a decimal */
-    int precision;           /* of a decimal */
-    struct str logical_name; /* a detail: any "logicalType", or null */
-    struct str name; /* of a record, enum or fixed, with its namespace */
-    size_t count;    /* of the members, or the bytes of a fixed */
+    int scale;          /* of a decimal */
+    int precision;      /* of a decimal */
+    uint8_t logical_id; /* a detail: any "logicalType", also an invalid one */
+    struct str name;    /* of a record, enum or fixed, with its namespace */
+    size_t count;       /* of the members, or the bytes of a fixed */
     struct avro_member *members;
     const struct avro_type *item; /* of an array or map */
     struct avro_type *next;       /* private */
 };
+
+static inline const struct logical_type *
+avro_logical_of(const struct avro_type *type)
+{
+    return &logical_types[type->logical_id];
+}
+
+/* Whether the type is a valid date or time. */
+static inline bool avro_is_time(const struct avro_type *type)
+{
+    const struct logical_type *logical = avro_logical_of(type);
+
+    return logical->unit_ns != 0 &&
+           type->kind == (logical->is_int ? AVRO_INT : AVRO_LONG);
+}
 
 /* The result borrows nothing from the JSON.
  * Errors: ERR_INVALID; why names the field and the remedy. */

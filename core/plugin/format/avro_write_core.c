@@ -11,6 +11,7 @@
 
 /* A cheaper misfit is found again rather than remembered. */
 enum { PUT_REMEMBERED_WORK = 32 * ENCODING_STEP };
+enum { PUT_DAY_SECONDS = LOGICAL_DAY_NS / LOGICAL_SECOND_NS };
 
 /* The order in which a union's branches are tried. */
 enum put_rank { RANK_BEST, RANK_GOOD, RANK_FAIR, RANK_POOR, RANK_OTHER };
@@ -20,27 +21,6 @@ struct avro_writer {
     const struct avro_type *root;
     bool is_default;    /* the value is a field's default */
     struct map misfits; /* by the addresses of branch and value */
-};
-
-#define PUT_SECOND_NS   INT64_C(1000000000)
-#define PUT_DAY_SECONDS 86400
-
-/* The logical types that also take a text. */
-static const struct put_clock {
-    const char *name;
-    int64_t unit_ns;
-    bool has_date;
-    bool has_zone;
-} put_clocks[] = {
-    {"date", PUT_DAY_SECONDS *PUT_SECOND_NS, true, false},
-    {"time-millis", 1000000, false, false},
-    {"time-micros", 1000, false, false},
-    {"timestamp-millis", 1000000, true, true},
-    {"timestamp-micros", 1000, true, true},
-    {"timestamp-nanos", 1, true, true},
-    {"local-timestamp-millis", 1000000, true, false},
-    {"local-timestamp-micros", 1000, true, false},
-    {"local-timestamp-nanos", 1, true, false},
 };
 
 static bool put_value(struct avro_writer *w, const struct avro_type *type,
@@ -63,67 +43,72 @@ static struct encoding_names put_names(const struct avro_type *type)
 /* --- scalars --- */
 
 /* False: the unit is too coarse for the time, or the count is out of range. */
-static bool put_count_units(const struct put_clock *clock,
+static bool put_count_units(const struct logical_type *clock,
                             struct convert_time time, int64_t *out)
 {
-    if (clock->unit_ns > PUT_SECOND_NS) {
+    if (clock->unit_ns == LOGICAL_DAY_NS) {
         *out = time.seconds / PUT_DAY_SECONDS;
         return time.seconds % PUT_DAY_SECONDS == 0 && time.nanos == 0;
     }
     return time.nanos % clock->unit_ns == 0 &&
-           (clock->has_date || (uint64_t)time.seconds < PUT_DAY_SECONDS) &&
-           !__builtin_mul_overflow(time.seconds, PUT_SECOND_NS / clock->unit_ns,
-                                   out) &&
+           (clock->kind == LOGICAL_COUNT ||
+            (uint64_t)time.seconds < PUT_DAY_SECONDS) &&
+           !__builtin_mul_overflow(time.seconds,
+                                   LOGICAL_SECOND_NS / clock->unit_ns, out) &&
            !__builtin_add_overflow(*out, time.nanos / clock->unit_ns, out);
 }
 
 /* Replaces the text of a date or time by its number, if the type is one. */
-static bool put_read_time(struct encoding *e, const struct avro_type *type,
+static bool put_read_time(struct encoding *e, const struct logical_type *clock,
                           struct datum *value)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(put_clocks); i++) {
-        const struct put_clock *clock = &put_clocks[i];
-        struct convert_time time;
-        int64_t count;
+    bool has_date = clock->kind == LOGICAL_COUNT;
+    struct convert_time time;
+    int64_t count;
 
-        if (!str_eq(type->logical_name, str_of(clock->name)) ||
-            (e->is_text && str_to_i64(value->text, &count))) {
-            continue;
-        }
-        if (!convert_time(value->text, clock->has_date, &time)) {
-            return encoding_refuse(
-                e, "expected a %s: a number, or a string such as \"%s\"",
-                clock->name,
-                !clock->has_date                 ? "10:00:00"
-                : clock->unit_ns > PUT_SECOND_NS ? "2026-11-25"
-                                                 : "2026-11-25T10:00:00Z");
-        }
-        if (time.has_offset && !clock->has_zone) {
-            return encoding_refuse(
-                e, "expected a %s, which has no time zone; remove the offset",
-                clock->name);
-        }
-        value->kind = DATUM_INTEGER;
-        return put_count_units(clock, time, &value->integer) ||
-               encoding_refuse(
-                   e, "expected a %s, which cannot hold this time exactly",
-                   clock->name);
+    if (clock->unit_ns == 0 ||
+        (e->is_text && str_to_i64(value->text, &count))) {
+        return true;
     }
-    return true;
+    if (!convert_time(value->text, has_date, &time)) {
+        return encoding_refuse(
+            e, "expected a %s: a number, or a string such as \"%s\"",
+            clock->name,
+            !has_date                          ? "10:00:00"
+            : clock->unit_ns == LOGICAL_DAY_NS ? "2026-11-25"
+                                               : "2026-11-25T10:00:00Z");
+    }
+    if (time.has_offset && !clock->has_zone) {
+        return encoding_refuse(
+            e, "expected a %s, which has no time zone; remove the offset",
+            clock->name);
+    }
+    value->kind = DATUM_INTEGER;
+    return put_count_units(clock, time, &value->integer) ||
+           encoding_refuse(e,
+                           "expected a %s, which cannot hold this time exactly",
+                           clock->name);
 }
 
-static bool put_integer(struct encoding *e, const struct avro_type *type,
+static bool put_integer(struct avro_writer *w, const struct avro_type *type,
                         struct datum value)
 {
     static const struct convert_range ints = {"an int", INT32_MIN, INT32_MAX,
                                               false};
     static const struct convert_range longs = {"a long", INT64_MIN, INT64_MAX,
                                                false};
+    const struct logical_type *logical = avro_logical_of(type);
+    /* A default may stand for "no time". */
+    bool is_time = avro_is_time(type) && !w->is_default;
+    struct encoding *e = w->e;
     uint64_t bits;
 
-    if ((value.kind == DATUM_TEXT && !put_read_time(e, type, &value)) ||
-        !convert_integer(e, &value, type->kind == AVRO_INT ? &ints : &longs,
-                         &bits)) {
+    /* Each valid time fits its type, and its check gives the better reason. */
+    if ((value.kind == DATUM_TEXT && !put_read_time(e, logical, &value)) ||
+        !convert_integer(e, &value,
+                         type->kind == AVRO_INT && !is_time ? &ints : &longs,
+                         &bits) ||
+        (is_time && !convert_check_time(e, logical, (int64_t)bits))) {
         return false;
     }
     writer_varlong(&e->writer, (int64_t)bits);
@@ -608,13 +593,13 @@ static bool put_value(struct avro_writer *w, const struct avro_type *type,
         return put_fixed_size(e, value, 1);
     case AVRO_INT:
     case AVRO_LONG:
-        return put_integer(e, type, *value);
+        return put_integer(w, type, *value);
     case AVRO_FLOAT:
         return put_fixed_size(e, value, sizeof(float));
     case AVRO_DOUBLE:
         return put_fixed_size(e, value, sizeof(double));
     case AVRO_STRING:
-        return (w->is_default || !str_eq(type->logical_name, STR_LIT("uuid")) ||
+        return (w->is_default || avro_logical_of(type)->kind != LOGICAL_UUID ||
                 convert_uuid(e, value, &uuid)) &&
                put_string(e, value);
     case AVRO_BYTES:

@@ -370,6 +370,22 @@ bool convert_uuid(struct encoding *e, const struct datum *value,
            encoding_refuse(e, "expected a UUID such as \"%s\"", example);
 }
 
+/* --- times --- */
+
+/* Takes the digits of a second's fraction off the text. False: there are more
+ * than nine. */
+static bool convert_nanos(struct str *text, int32_t *out)
+{
+    for (int32_t unit = 100000000; convert_skip(text, "0123456789");
+         unit /= 10) {
+        if (unit == 0) {
+            return false;
+        }
+        *out += (text->ptr[-1] - '0') * unit;
+    }
+    return true;
+}
+
 bool convert_time(struct str text, bool has_date, struct convert_time *out)
 {
     char whole[64] = "1970-01-01 ";
@@ -386,13 +402,45 @@ bool convert_time(struct str text, bool has_date, struct convert_time *out)
         text = str_sub(text.ptr + 1, text.len - 1);
     }
     *out = (struct convert_time){.has_offset = date.has_offset};
-    for (int32_t unit = 100000000; convert_skip(&text, "0123456789");
-         unit /= 10) {
-        if (unit == 0) {
-            return false;
-        }
-        out->nanos += (text.ptr[-1] - '0') * unit;
+    if (!convert_nanos(&text, &out->nanos)) {
+        return false;
     }
     out->seconds = (date.ms - out->nanos / 1000000) / 1000;
     return true;
+}
+
+bool convert_duration(struct str text, struct convert_time *out)
+{
+    bool is_negative = convert_skip(&text, "-");
+    struct str whole = text;
+
+    *out = (struct convert_time){0};
+    whole.len = convert_skip_digits(&text);
+    if (!str_to_i64(whole, &out->seconds) ||
+        (convert_skip(&text, ".") && !convert_nanos(&text, &out->nanos))) {
+        return false;
+    }
+    if (is_negative) {
+        out->seconds = -out->seconds;
+        out->nanos = -out->nanos;
+    }
+    return str_eq(text, STR_LIT("s"));
+}
+
+bool convert_check_time(struct encoding *e, const struct logical_type *type,
+                        int64_t count)
+{
+    bool is_of_day = type->kind == LOGICAL_TIME_OF_DAY;
+    const char *unit;
+
+    if (logical_is_in_range(type, count)) {
+        return true;
+    }
+    unit = logical_guess_unit(type, count);
+    return encoding_refuse(
+        e, "the time is outside %s: a %s counts %s since %s; %s%s%s",
+        is_of_day ? "one day" : "the years 1 to 9999", type->name,
+        logical_unit_name(type), is_of_day ? "midnight" : "1970",
+        unit == NULL ? "correct it" : "if it counts ", unit == NULL ? "" : unit,
+        unit == NULL ? "" : ", convert it");
 }

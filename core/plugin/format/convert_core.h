@@ -7,6 +7,7 @@
 #define FORMAT_CONVERT_CORE_H
 
 #include "plugin/format/encoding_core.h"
+#include "plugin/format/logical_core.h"
 
 struct convert_range {
     const char *name; /* "an int" */
@@ -47,5 +48,10 @@ bool convert_uuid(struct encoding *e, const struct datum *value,
                   struct str *out);
 /* Reads a date with an optional time, or only a time. Gives no reason. */
 bool convert_time(struct str text, bool has_date, struct convert_time *out);
+/* Reads "-1.5s". Here the nanos have the sign too. Gives no reason. */
+bool convert_duration(struct str text, struct convert_time *out);
+/* Refuses a number that is out of range as a time of this type. */
+bool convert_check_time(struct encoding *e, const struct logical_type *type,
+                        int64_t count);
 
 #endif

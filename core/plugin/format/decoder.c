@@ -135,7 +135,7 @@ static enum err decoder_print(const struct registry_schema *schema,
     }
     *out = writer_output(&json->writer);
     out->len--; /* the comma */
-    json->decimals.json = out->ptr;
+    json->marks.json = out->ptr;
     return ERR_NONE;
 }
 
@@ -147,13 +147,14 @@ enum err decoder_json(const struct registry_schema *schema, struct str bytes,
 
 enum err decoder_json_marked(const struct registry_schema *schema,
                              struct str bytes, struct arena *arena,
-                             struct str *out, struct json_decimals *decimals,
+                             struct str *out, struct json_marks *marks,
                              struct why *why)
 {
-    struct json_out json = {0};
+    struct json_out json = {.marks.wants_times = marks->wants_times};
     enum err err = decoder_print(schema, bytes, arena, out, &json, why);
 
-    *decimals = err ? (struct json_decimals){0} : json.decimals;
+    *marks = json.marks;
+    marks->count = err ? 0 : marks->count;
     return err;
 }
 

@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 
-struct json_decimals;
+struct json_marks;
 struct json_origins;
 struct registry;
 struct registry_schema;
@@ -57,12 +57,11 @@ MUST_USE enum err decoder_check(const struct registry_schema *schema,
 MUST_USE enum err decoder_json(const struct registry_schema *schema,
                                struct str bytes, struct arena *arena,
                                struct str *out, struct why *why);
-/* The same, and lists the decimals of that JSON, in the arena. After an error,
- * the list is empty. */
+/* The same, and lists the marks of that JSON, in the arena. After an error,
+ * the list is empty. marks: zero, or the list of an earlier call. */
 MUST_USE enum err decoder_json_marked(const struct registry_schema *schema,
                                       struct str bytes, struct arena *arena,
-                                      struct str *out,
-                                      struct json_decimals *decimals,
+                                      struct str *out, struct json_marks *marks,
                                       struct why *why);
 /* The same for the origins. origins: an empty list, or NULL. */
 MUST_USE enum err decoder_json_traced(const struct registry_schema *schema,

@@ -18,6 +18,7 @@ struct encoder {
     const struct encoder_options *options;
     struct encoder_value *value;
     struct str message; /* null until a Protobuf version is tried */
+    bool has_protobuf;  /* among the versions that were tried */
     struct encoding encoding;
 };
 
@@ -221,6 +222,7 @@ static bool encoder_try(struct encoder *encoder,
         e->fatal = err == ERR_INVALID ? ERR_NONE : err;
         return false;
     }
+    encoder->has_protobuf |= schema->type == REGISTRY_PROTOBUF;
     if (schema->type == REGISTRY_PROTOBUF && str_is_null(encoder->message)) {
         encoder->message = encoder_recall_message(
             encoder, schema, value->datum == NULL ? 0 : value->datum->type,
@@ -252,7 +254,7 @@ static enum err encoder_refuse_subject(const struct encoder_options *options,
 }
 
 /* Tries the versions from the newest one, whose misfit is the reason. */
-static enum err encoder_try_versions(struct encoder *encoder, struct why *why)
+static enum err encoder_try_form(struct encoder *encoder, struct why *why)
 {
     const struct encoder_options *options = encoder->options;
     int32_t place = encoder_seek_end(encoder);
@@ -280,6 +282,22 @@ static enum err encoder_try_versions(struct encoder *encoder, struct why *why)
         }
     }
     return err ? err : encoder_refuse_subject(options, why);
+}
+
+/* Protobuf's standard JSON comes second, so that a value goes to a version that
+ * has its exact names and types. */
+static enum err encoder_try_versions(struct encoder *encoder, struct why *why)
+{
+    struct encoding *e = &encoder->encoding;
+    enum err err;
+
+    e->form = ENCODING_DECODED;
+    err = encoder_try_form(encoder, why);
+    if (err && !e->fatal && encoder->has_protobuf) {
+        e->form = ENCODING_STANDARD;
+        err = encoder_try_form(encoder, why);
+    }
+    return err;
 }
 
 enum err encoder_write(const struct decoder *schemas,

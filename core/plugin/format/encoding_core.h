@@ -22,11 +22,19 @@ struct encoding_place {
     size_t index;
 };
 
+/* The spellings that the writer of Protobuf takes. */
+enum encoding_form {
+    ENCODING_DECODED,  /* the decoder's, and texts for Timestamp and Date */
+    ENCODING_STANDARD, /* also those of Protobuf's standard JSON */
+    ENCODING_PLAIN,    /* only the latter: inside a Struct in that form */
+};
+
 /* Start with the writer, is_text and why. */
 struct encoding {
     struct writer writer;
-    bool is_text;   /* see struct encoder_options */
-    bool is_quiet;  /* a misfit needs no reason */
+    bool is_text;  /* see struct encoder_options */
+    bool is_quiet; /* a misfit needs no reason */
+    enum encoding_form form;
     enum err fatal; /* ends the search for a branch */
     /* Bounds the time. It also exceeds the size of the names and defaults that
      * the decoder would add to the output. */

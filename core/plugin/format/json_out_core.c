@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { OUT_NUMBER_BYTES = 40 };
+enum { OUT_NUMBER_BYTES = 40, OUT_FIRST_MARKS = 8 };
 
 struct json_out_key {
     struct str name; /* gets its pointer when the output no longer moves */
@@ -157,16 +157,29 @@ void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)
     }
 }
 
-void json_out_mark_enum(struct json_out *out, int32_t number)
+static struct json_mark *out_add_mark(struct json_out *out)
 {
-    *ARRAY_PUSH_LEAN(out->writer.arena, out->decimals.marks,
-                     out->decimals.count) =
-        (struct json_mark){(uint32_t)writer_total(&out->writer) + 1, number};
+    struct json_mark *mark;
+
+    if (out->marks_capacity == 0) {
+        out->marks_capacity = OUT_FIRST_MARKS;
+        out->marks.items =
+            arena_array(out->writer.arena, OUT_FIRST_MARKS, sizeof(*mark));
+    }
+    mark = ARRAY_PUSH(out->writer.arena, out->marks.items, out->marks.count,
+                      out->marks_capacity);
+    *mark = (struct json_mark){.offset = (uint32_t)writer_total(&out->writer)};
+    return mark;
 }
 
-void json_out_mark_decimal(struct json_out *out)
+void json_out_mark_enum(struct json_out *out, uint8_t number)
 {
-    json_out_mark_enum(out, -1);
+    out_add_mark(out)->enum_number = number;
+}
+
+void json_out_mark_logical(struct json_out *out, uint8_t id)
+{
+    out_add_mark(out)->logical_id = id;
 }
 
 void json_out_base64(struct json_out *out, struct str bytes)

@@ -6,7 +6,7 @@
 #define FORMAT_JSON_OUT_CORE_H
 
 #include "plugin/format/format_core.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 #include "plugin/format/json_origins.h"
 #include "wire/writer.h"
 
@@ -14,7 +14,8 @@ struct json_out {
     struct writer writer;
     size_t bytes_max;
     size_t unwritten_bytes; /* other work, which counts towards that limit */
-    struct json_decimals decimals;
+    struct json_marks marks;
+    size_t marks_capacity;
     struct json_origins *origins; /* NULL: they are not needed */
     int opaque_depth;             /* see decoder_json_opaque() */
 };
@@ -33,12 +34,12 @@ static inline bool json_out_is_full(const struct json_out *out)
 
 /* Bytes must be UTF-8. NaN and the infinities become null. */
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar);
-/* Notes that the next value, a string, is a decimal. */
-void json_out_mark_decimal(struct json_out *out);
+/* Notes the logical type of the next value. */
+void json_out_mark_logical(struct json_out *out, uint8_t id);
 /* Notes the type of the next value, which is not null. Needs `origins`. */
 void json_out_mark_type(struct json_out *out, uint64_t type);
 /* Notes the number of the next value, a name of a standard enum. */
-void json_out_mark_enum(struct json_out *out, int32_t number);
+void json_out_mark_enum(struct json_out *out, uint8_t number);
 void json_out_base64(struct json_out *out, struct str bytes);
 void json_out_name(struct json_out *out, struct str name);
 void json_out_close(struct json_out *out, char bracket);

@@ -10,7 +10,6 @@
 #include "plugin/format/avro_mask_core.h"
 #include "plugin/format/protobuf_mask_core.h"
 #include "plugin/format/schema_cache.h"
-#include <ctype.h>
 
 enum {
     NAMES_PATHS_MAX = 4096,
@@ -206,27 +205,10 @@ static struct str names_number(const struct protobuf_field *field)
     return str_sub(&field->number, sizeof(field->number));
 }
 
-/* Whether `camel` is the default name of the field in Google's JSON. */
-static bool names_is_camel_case(struct str name, struct str camel)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < name.len; i++) {
-        int c = (unsigned char)name.ptr[i];
-
-        c = i > 0 && name.ptr[i - 1] == '_' ? toupper(c) : c;
-        if (c != '_' && (count == camel.len || camel.ptr[count] != c)) {
-            return false;
-        }
-        count += c != '_';
-    }
-    return count == camel.len;
-}
-
 static bool names_is_called(const struct protobuf_field *field, struct str name)
 {
     return str_eq(field->name, name) || str_eq(field->json_name, name) ||
-           names_is_camel_case(field->name, name);
+           protobuf_schema_is_camel_case(field, name);
 }
 
 /* A number links fields on one route, and also in one message on any route. */
@@ -328,7 +310,7 @@ static void names_walk_protobuf(struct names_search *s,
         names_visit_map(s, type->fields[1].type, level, route);
         return;
     }
-    if (protobuf_mask_is_struct(type)) {
+    if (protobuf_logical(type)->kind >= LOGICAL_STRUCT) {
         names_mark_found(s);
         s->found.has_struct |= s->goal == s->depth;
     }

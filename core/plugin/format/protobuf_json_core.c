@@ -152,10 +152,10 @@ static void print_scalar(struct json_out *out,
         json_out_base64(out, entry->bytes);
         return;
     } else if (protobuf_is_decimal_text(field)) {
-        json_out_mark_decimal(out);
+        json_out_mark_logical(out, LOGICAL_ID_DECIMAL);
     } else if (protobuf_is_standard(field->type) &&
                scalar.kind == FORMAT_BYTES) {
-        json_out_mark_enum(out, (int32_t)entry->bits);
+        json_out_mark_enum(out, (uint8_t)entry->bits);
     }
     json_out_scalar(out, &scalar);
 }
@@ -282,7 +282,7 @@ static bool print_decimal(struct printer *p, size_t first)
         return false;
     }
     number.bytes = avro_decimal_text(number.bytes, scale, text);
-    json_out_mark_decimal(p->out);
+    json_out_mark_logical(p->out, LOGICAL_ID_DECIMAL);
     json_out_scalar(p->out, &number);
     return true;
 }
@@ -305,6 +305,9 @@ static void print_message(struct printer *p, const struct protobuf_type *type,
     if (protobuf_is_decimal(type) && print_decimal(p, first)) {
         p->count = first;
         return;
+    }
+    if (protobuf_logical(type)->part != NULL) {
+        json_out_mark_logical(p->out, type->logical_id);
     }
     if (p->out->origins != NULL) {
         json_out_mark_type(p->out, json_origins_hash(type->name));

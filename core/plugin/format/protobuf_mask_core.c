@@ -30,47 +30,22 @@ struct hide_item {
     struct mask_place place;
 };
 
-/* The field of a wrapper that holds a text: its number, or 0 if it has none.
- * -1: the type is not a wrapper. */
-static int hide_find_wrapper(const struct protobuf_type *type)
-{
-    static const struct {
-        const char *name;
-        int number;
-    } wrappers[] = {
-        {"google.protobuf.StringValue", 1}, {"google.protobuf.BytesValue", 1},
-        {"google.protobuf.Value", 3},       {"google.protobuf.ListValue", 0},
-        {"google.protobuf.Struct", 0},      {"google.protobuf.Any", 0},
-        {"confluent.type.Variant", 0}};
-
-    for (size_t i = 0; i < ARRAY_COUNT(wrappers); i++) {
-        if (str_eq(type->name, str_of(wrappers[i].name))) {
-            return wrappers[i].number;
-        }
-    }
-    return -1;
-}
-
 bool protobuf_mask_is_wrapper(const struct protobuf_type *type)
 {
-    return hide_find_wrapper(type) >= 0;
-}
+    const struct logical_type *logical = protobuf_logical(type);
 
-bool protobuf_mask_is_struct(const struct protobuf_type *type)
-{
-    return str_eq(type->name, STR_LIT("google.protobuf.Struct")) ||
-           str_eq(type->name, STR_LIT("google.protobuf.Value")) ||
-           str_eq(type->name, STR_LIT("google.protobuf.ListValue"));
+    return logical->text_number != 0 || logical->kind == LOGICAL_PACKED ||
+           logical->kind >= LOGICAL_STRUCT;
 }
 
 /* The field itself, or that of its wrapper, if it takes the rule's text. */
 static const struct protobuf_field *
 hide_find_text(const struct protobuf_field *field, const struct mask_rule *rule)
 {
-    if (field->kind == PROTOBUF_MESSAGE && !field->is_repeated &&
-        hide_find_wrapper(field->type) > 0) {
-        field = protobuf_schema_field(field->type,
-                                      (uint32_t)hide_find_wrapper(field->type));
+    uint8_t number = protobuf_logical(field->type)->text_number;
+
+    if (number != 0 && !field->is_repeated) {
+        field = protobuf_schema_field(field->type, number);
     }
     return field != NULL && !field->is_repeated && !str_is_null(rule->text) &&
                    (field->kind == PROTOBUF_STRING ||

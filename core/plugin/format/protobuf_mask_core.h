@@ -19,8 +19,6 @@ void protobuf_mask_write(struct mask *mask,
 struct str protobuf_mask_name_zero(const struct protobuf_field *field,
                                    const struct mask_rule *rule);
 
-/* Whether the type is Google's Struct, Value or ListValue. */
-bool protobuf_mask_is_struct(const struct protobuf_type *type);
 /* Whether a path may skip the type's own fields, as for a Struct or an Any. */
 bool protobuf_mask_is_wrapper(const struct protobuf_type *type);
 

@@ -7,6 +7,7 @@
 
 #include "plugin/format/protobuf_standard_core.h"
 #include "plugin/format/protobuf_wire_core.h"
+#include <ctype.h>
 #include <stdlib.h>
 
 /* Field numbers of descriptor.proto. */
@@ -248,6 +249,7 @@ static struct protobuf_type *load_type(struct loader *loader, struct str source,
     struct str bytes;
 
     type->name = format_join(loader->memory, scope, load_name(loader, source));
+    type->logical_id = is_enum ? 0 : logical_find_protobuf(type->name);
     type->is_enum = is_enum;
     type->is_closed = is_enum && loader->is_proto2;
     type->file = loader->file;
@@ -534,4 +536,22 @@ protobuf_schema_field(const struct protobuf_type *type, uint32_t number)
     return low < type->count && type->fields[low].number == number
                ? &type->fields[low]
                : NULL;
+}
+
+bool protobuf_schema_is_camel_case(const struct protobuf_field *field,
+                                   struct str camel)
+{
+    struct str name = field->name;
+    size_t count = 0;
+
+    for (size_t i = 0; i < name.len; i++) {
+        int c = (unsigned char)name.ptr[i];
+
+        c = i > 0 && name.ptr[i - 1] == '_' ? toupper(c) : c;
+        if (c != '_' && (count == camel.len || camel.ptr[count] != c)) {
+            return false;
+        }
+        count += c != '_';
+    }
+    return count == camel.len;
 }

@@ -4,6 +4,7 @@
 #define FORMAT_PROTOBUF_SCHEMA_CORE_H
 
 #include "plugin/format/format_core.h"
+#include "plugin/format/logical_core.h"
 
 /* The numbers are those of FieldDescriptorProto.Type. */
 enum protobuf_kind {
@@ -62,6 +63,7 @@ struct protobuf_type {
     bool is_enum;
     bool is_closed;    /* an enum that allows only its own numbers */
     bool is_map_entry; /* then its fields are the key and the value */
+    uint8_t logical_id;
     /* A message's place, which a registry's prefix has as message indexes. */
     const struct protobuf_type *parent; /* NULL: at the top of its file */
     uint32_t index;
@@ -96,6 +98,24 @@ bool protobuf_schema_is_short_for(struct str name,
 /* Returns the first field or enum value with this number, or NULL. */
 const struct protobuf_field *
 protobuf_schema_field(const struct protobuf_type *type, uint32_t number);
+
+/* Whether `camel` is the default name of the field in Google's JSON. */
+bool protobuf_schema_is_camel_case(const struct protobuf_field *field,
+                                   struct str camel);
+
+/* type: NULL has the kind LOGICAL_NONE. */
+static inline const struct logical_type *
+protobuf_logical(const struct protobuf_type *type)
+{
+    return &logical_types[type == NULL ? 0 : type->logical_id];
+}
+
+/* Whether this is the standard confluent.type.Decimal. A schema's own type of
+ * that name is an ordinary message. type: NULL is accepted. */
+static inline bool protobuf_is_decimal(const struct protobuf_type *type)
+{
+    return protobuf_logical(type)->kind == LOGICAL_DECIMAL;
+}
 
 static inline bool protobuf_is_map(const struct protobuf_field *field)
 {

@@ -30,15 +30,19 @@ enum {
 };
 
 static const struct protobuf_type types[] = {
-    [DECIMAL] = {TYPE("confluent.type.Decimal",
+    [DECIMAL] = {.logical_id = LOGICAL_ID_DECIMAL,
+        TYPE("confluent.type.Decimal",
         FIELD(1, "value", BYTES), FIELD(2, "precision", UINT32),
         FIELD(3, "scale", INT32))},
     [DECIMAL_TEXT] = {TYPE("google.type.Decimal", FIELD(1, "value", STRING))},
-    [DURATION] = {TYPE("google.protobuf.Duration",
+    [DURATION] = {.logical_id = LOGICAL_ID_DURATION,
+        TYPE("google.protobuf.Duration",
         FIELD(1, "seconds", INT64), FIELD(2, "nanos", INT32))},
-    [TIMESTAMP] = {TYPE("google.protobuf.Timestamp",
+    [TIMESTAMP] = {.logical_id = LOGICAL_ID_TIMESTAMP,
+        TYPE("google.protobuf.Timestamp",
         FIELD(1, "seconds", INT64), FIELD(2, "nanos", INT32))},
-    [FLOAT_VALUE] = {TYPE("google.protobuf.FloatValue",
+    [FLOAT_VALUE] = {.logical_id = LOGICAL_ID_FLOAT_VALUE,
+        TYPE("google.protobuf.FloatValue",
         FIELD(1, "value", FLOAT))},
     [TIME_ZONE] = {TYPE("google.type.TimeZone",
         FIELD(1, "id", STRING), FIELD(2, "version", STRING))},
@@ -54,7 +58,7 @@ static const struct protobuf_type types[] = {
         CHILD(2, "params", types[PARAMS], .is_repeated = true),
         FIELD(3, "tags", STRING, .is_repeated = true),
         CHILD(4, "rules", types[RULE], .is_repeated = true))},
-    {TYPE("confluent.type.Variant",
+    {.logical_id = LOGICAL_ID_VARIANT, TYPE("confluent.type.Variant",
         FIELD(1, "metadata", BYTES), FIELD(2, "value", BYTES))},
     {.is_enum = true, TYPE("google.type.CalendarPeriod",
         VALUE(0, "CALENDAR_PERIOD_UNSPECIFIED"), VALUE(1, "DAY"),
@@ -63,7 +67,7 @@ static const struct protobuf_type types[] = {
     {TYPE("google.type.Color",
         FIELD(1, "red", FLOAT), FIELD(2, "green", FLOAT),
         FIELD(3, "blue", FLOAT), CHILD(4, "alpha", types[FLOAT_VALUE]))},
-    {TYPE("google.type.Date",
+    {.logical_id = LOGICAL_ID_DATE, TYPE("google.type.Date",
         FIELD(1, "year", INT32), FIELD(2, "month", INT32),
         FIELD(3, "day", INT32))},
     {.oneofs_count = 1, TYPE("google.type.DateTime",
@@ -140,11 +144,6 @@ protobuf_standard_find(const struct protobuf_field *field)
 bool protobuf_is_standard(const struct protobuf_type *type)
 {
     return (uintptr_t)type - (uintptr_t)types < sizeof(types);
-}
-
-bool protobuf_is_decimal(const struct protobuf_type *type)
-{
-    return type == &types[DECIMAL];
 }
 
 bool protobuf_is_decimal_text(const struct protobuf_field *field)

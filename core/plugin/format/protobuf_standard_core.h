@@ -20,9 +20,6 @@ protobuf_standard_find(const struct protobuf_field *field);
 
 /* type: NULL is accepted. */
 bool protobuf_is_standard(const struct protobuf_type *type);
-/* Whether this is the standard confluent.type.Decimal. A schema's own type of
- * that name is an ordinary message. type: NULL is accepted. */
-bool protobuf_is_decimal(const struct protobuf_type *type);
 /* Whether this is the string in the standard google.type.Decimal. */
 bool protobuf_is_decimal_text(const struct protobuf_field *field);
 

@@ -4,7 +4,7 @@
 #include "plugin/format/convert_core.h"
 #include "plugin/format/json_origins.h"
 #include "plugin/format/protobuf_core.h"
-#include "plugin/format/protobuf_standard_core.h"
+#include "plugin/format/protobuf_form_core.h"
 
 enum { EMIT_NUMBER_MAX = (1 << 29) - 1 };
 
@@ -148,57 +148,6 @@ static bool emit_decimal(struct encoding *e, const struct datum *value)
                true);
     emit_number(e, PRECISION, decimal.digits);
     emit_number(e, SCALE, decimal.scale);
-    return true;
-}
-
-static bool emit_is_timestamp(const struct protobuf_type *type)
-{
-    return str_eq(type->name, STR_LIT("google.protobuf.Timestamp")) &&
-           type->count == 2 && type->fields[0].kind == PROTOBUF_INT64 &&
-           type->fields[1].kind == PROTOBUF_INT32;
-}
-
-static bool emit_timestamp(struct encoding *e, const struct protobuf_type *type,
-                           const struct datum *value)
-{
-    struct convert_time time;
-
-    if (!convert_time(datum_text(value), true, &time)) {
-        return encoding_refuse(
-            e, "expected a Timestamp: a string such as "
-               "\"2026-11-25T10:00:00Z\", or an object with seconds and nanos");
-    }
-    emit_number(e, type->fields[0].number, time.seconds);
-    emit_number(e, type->fields[1].number, time.nanos);
-    return true;
-}
-
-static bool emit_is_date(const struct protobuf_type *type)
-{
-    return protobuf_is_standard(type) &&
-           str_eq(type->name, STR_LIT("google.type.Date"));
-}
-
-static bool emit_date(struct encoding *e, const struct protobuf_type *type,
-                      const struct datum *value)
-{
-    struct str text = datum_text(value);
-    struct convert_time time;
-
-    if (text.len != strlen("2026-11-25") || !convert_time(text, true, &time)) {
-        return encoding_refuse(e,
-                               "expected a Date: a string such as "
-                               "\"2026-11-25\", or an object with year, month "
-                               "and day");
-    }
-    for (size_t i = 0, at = 0; i < type->count; i++, at++) {
-        int64_t number = 0;
-
-        for (; at < text.len && text.ptr[at] != '-'; at++) {
-            number = number * 10 + text.ptr[at] - '0';
-        }
-        emit_number(e, type->fields[i].number, number);
-    }
     return true;
 }
 
@@ -398,32 +347,148 @@ static bool emit_fields(struct encoding *e, const struct protobuf_type *type,
            encoding_refuse_object(e, object, emit_names(type));
 }
 
+/* The index of the field that has this name in standard JSON, or the count. */
+static size_t emit_find_json_name(const struct protobuf_type *type,
+                                  struct str name)
+{
+    size_t i = 0;
+
+    while (i < type->count &&
+           !(str_is_null(type->fields[i].json_name)
+                 ? protobuf_schema_is_camel_case(&type->fields[i], name)
+                 : str_eq(type->fields[i].json_name, name))) {
+        i++;
+    }
+    return i;
+}
+
+/* Gives the members with a name of standard JSON the names of their fields. A
+ * field's own name comes first. */
+static bool emit_rename(struct encoding *e, const struct protobuf_type *type,
+                        struct datum *object)
+{
+    struct arena *arena = e->writer.arena;
+    struct datum *parts = arena_array(arena, object->count, sizeof(*parts));
+    bool *is_given = arena_array(arena, type->count, sizeof(bool));
+
+    for (size_t i = 0; i < type->count; i++) {
+        const struct datum *own = datum_find(object, type->fields[i].name);
+
+        is_given[i] = own != NULL;
+        if (own != NULL) {
+            parts[own - object->parts] = *own;
+        }
+    }
+    for (size_t i = 0; i < object->count; i++) {
+        struct str name = object->parts[i].name;
+        size_t index;
+
+        if (!str_is_null(parts[i].name)) {
+            continue;
+        }
+        if (!encoding_spend(e, ENCODING_STEP + type->count)) {
+            return false;
+        }
+        index = emit_find_json_name(type, name);
+        parts[i] = object->parts[i];
+        if (index < type->count && is_given[index]) {
+            const struct encoding_place place = {e->place, name, 0};
+
+            e->place = &place;
+            encoding_refuse(e, "the value also has \"%.*s\"; keep only one",
+                            STR_ARG(type->fields[index].name));
+            e->place = place.parent;
+            return false;
+        }
+        if (index < type->count) {
+            is_given[index] = true;
+            parts[i].name = type->fields[index].name;
+        }
+    }
+    object->parts = parts;
+    datum_sort(object);
+    return true;
+}
+
+/* is_short: the value is the short form of a well-known type. */
+static bool emit_object(struct encoding *e, const struct protobuf_type *type,
+                        const struct datum *value, bool is_short)
+{
+    const struct logical_type *logical = protobuf_logical(type);
+    size_t mark = writer_total(&e->writer);
+    enum encoding_form form = e->form;
+    bool was_text = e->is_text;
+    struct datum object;
+    bool fits;
+
+    if (is_short) {
+        fits = protobuf_form_expand(e, logical, value, &object);
+    } else {
+        value = encoding_open(e, value, DATUM_OBJECT);
+        object = value == NULL ? (struct datum){0} : *value;
+        fits =
+            value != NULL && (form == ENCODING_DECODED || object.count == 0 ||
+                              emit_rename(e, type, &object));
+    }
+    fits = fits && emit_fields(e, type, &object) &&
+           protobuf_form_check(e, logical,
+                               str_sub(e->writer.start + mark,
+                                       writer_total(&e->writer) - mark));
+    e->form = form;
+    e->is_text = was_text;
+    return fits;
+}
+
+/* For an object that may be the message with its fields, or the content of a
+ * Struct or a string. The first meaning wins. */
+static bool emit_either(struct encoding *e, const struct protobuf_type *type,
+                        const struct datum *value)
+{
+    size_t mark = writer_total(&e->writer);
+    bool was_quiet = e->is_quiet;
+    bool fits;
+
+    e->form = ENCODING_DECODED;
+    e->is_quiet = true;
+    fits = emit_object(e, type, value, false);
+    e->form = ENCODING_STANDARD;
+    e->is_quiet = was_quiet;
+    if (fits || e->fatal) {
+        return fits;
+    }
+    e->writer.at = e->writer.start + mark;
+    return emit_object(e, type, value, true);
+}
+
 static bool emit_message(struct encoding *e, const struct protobuf_type *type,
                          const struct datum *value)
 {
+    enum logical_kind kind = protobuf_logical(type)->kind;
     struct str cell = e->is_text ? datum_text(value) : STR_NULL;
     bool is_object = value->kind == DATUM_OBJECT ||
                      value->kind == DATUM_EMPTY ||
                      (cell.len > 0 && cell.ptr[0] == '{');
-    bool was_text = e->is_text;
-    bool fits;
+    bool has_short_form =
+        e->form == ENCODING_DECODED
+            ? kind == LOGICAL_TIMESTAMP || kind == LOGICAL_DATE
+            : kind >= LOGICAL_TIMESTAMP;
 
     if (!encoding_spend(e, (size_t)ENCODING_STEP * type->oneofs_count)) {
         return false;
     }
-    if (value->kind != DATUM_OBJECT && protobuf_is_decimal(type)) {
+    if (value->kind != DATUM_OBJECT && kind == LOGICAL_DECIMAL) {
         return emit_decimal(e, value);
     }
-    if (!is_object && emit_is_timestamp(type)) {
-        return emit_timestamp(e, type, value);
+    /* A table that was decoded as this type stays in the decoder's form. */
+    if (e->form == ENCODING_STANDARD && is_object &&
+        (kind == LOGICAL_STRUCT || kind == LOGICAL_VALUE ||
+         (kind == LOGICAL_WRAPPER && cell.len > 0)) &&
+        value->type != json_origins_hash(type->name)) {
+        return emit_either(e, type, value);
     }
-    if (!is_object && emit_is_date(type)) {
-        return emit_date(e, type, value);
-    }
-    value = encoding_open(e, value, DATUM_OBJECT);
-    fits = value != NULL && emit_fields(e, type, value);
-    e->is_text = was_text;
-    return fits;
+    return emit_object(e, type, value,
+                       has_short_form &&
+                           (!is_object || e->form == ENCODING_PLAIN));
 }
 
 /* A search for a message by its name. */

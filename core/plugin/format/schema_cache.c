@@ -134,8 +134,12 @@ const struct loaded_schema *
 schema_cache_load(const struct registry_schema *schema)
 {
     const struct loaded_schema *loaded = schema_cache_find(schema);
+    /* A fault in the details does not prevent decoding. */
+    bool may_decode =
+        loaded != NULL && (loaded->fault == NULL || !loaded->has_details ||
+                           schema->type != REGISTRY_AVRO);
 
-    return loaded != NULL ? loaded : cache_add(NULL, schema);
+    return may_decode ? loaded : cache_add(NULL, schema);
 }
 
 const struct loaded_schema *

@@ -135,3 +135,50 @@ bool schema_fields_has(struct schema_fields fields, struct str name)
     }
     return false;
 }
+
+/* Follows a path with indexes and keys. NULL: the message lacks it. */
+static const struct logical_type *
+fields_find_logical(const struct protobuf_type *type, struct str path)
+{
+    while (!str_is_null(path)) {
+        const struct protobuf_field *field = NULL;
+        struct str name = format_path_next(&path);
+
+        for (size_t i = 0; type != NULL && i < type->count; i++) {
+            field =
+                str_eq(type->fields[i].name, name) ? &type->fields[i] : field;
+        }
+        if (field == NULL) {
+            return NULL;
+        }
+        type =
+            protobuf_is_map(field) ? field->type->fields[1].type : field->type;
+        if (field->is_repeated && str_is_null(path)) {
+            type = NULL;
+        } else if (field->is_repeated) {
+            (void)format_path_next_key(&path, false);
+        }
+    }
+    return protobuf_logical(type);
+}
+
+const struct logical_type *
+schema_fields_find_wrapper(const struct registry_schema *schema,
+                           struct str path)
+{
+    const struct loaded_schema *loaded =
+        schema->type == REGISTRY_PROTOBUF ? schema_cache_load(schema) : NULL;
+    const struct logical_type *found = NULL;
+
+    for (size_t i = 0; loaded && !loaded->fault && i < loaded->protobuf.count;
+         i++) {
+        const struct logical_type *own =
+            fields_find_logical(loaded->protobuf.messages[i], path);
+
+        if (own != NULL && own->part == NULL) {
+            return NULL;
+        }
+        found = found == NULL ? own : found;
+    }
+    return found;
+}

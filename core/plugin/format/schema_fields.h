@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "metadata/model/registry_core.h"
+#include "plugin/format/logical_core.h"
 
 struct schema_fields {
     struct str *names;
@@ -16,5 +17,10 @@ struct schema_fields schema_fields_at(const struct registry_schema *schema,
                                       const struct str *path, size_t depth,
                                       struct arena *arena);
 bool schema_fields_has(struct schema_fields fields, struct str name);
+/* The type of the field if it is a wrapper, or another message with a `part`,
+ * in each Protobuf message that has the path. Otherwise NULL. */
+const struct logical_type *
+schema_fields_find_wrapper(const struct registry_schema *schema,
+                           struct str path);
 
 #endif

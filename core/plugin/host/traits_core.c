@@ -154,6 +154,14 @@ struct traits traits_of_name(struct str plugin)
                                str_eq(plugin, STR_LIT("json-schema"))};
 }
 
+const char *traits_find_scalar_option(struct str plugin)
+{
+    if (str_eq(plugin, STR_LIT("by-field"))) {
+        return "field";
+    }
+    return str_eq(plugin, STR_LIT("window")) ? "sum" : NULL;
+}
+
 struct traits traits_of(struct str plugin,
                         const struct plugin_source_file *files, int32_t count)
 {

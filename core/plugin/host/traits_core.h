@@ -26,8 +26,10 @@ struct traits {
 /* Finds the first `hides` with a literal value in one file. */
 struct traits traits_read(struct str source);
 /* The traits of two shipped plugins, whose stored sources may be too old to
- * state them. No other code knows a plugin by its name. */
+ * state them. No other file knows a plugin by its name. */
 struct traits traits_of_name(struct str plugin);
+/* The option of a shipped plugin whose path must lead to one value; or NULL. */
+const char *traits_find_scalar_option(struct str plugin);
 /* The declared traits, or else those that the name or the code suggests. */
 struct traits traits_of(struct str plugin,
                         const struct plugin_source_file *files, int32_t count);

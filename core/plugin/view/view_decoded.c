@@ -3,7 +3,7 @@
 
 #include "base/registry.h"
 #include "metadata/model/registry_core.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 
 static bool view_tests_value(const struct where *where)
 {
@@ -27,17 +27,17 @@ bool view_decoded_shows(const struct topic_view *view,
             : NULL;
 
     if (schema != NULL && schema->type != REGISTRY_JSON) {
-        struct json_decimals decimals;
+        struct json_marks marks = {0};
         struct record decoded = *record;
         struct arena scratch = {0};
         struct why why;
         bool is_shown;
 
-        is_shown = decoder_json_marked(schema, record->value, &scratch,
-                                       &decoded.value, &decimals, &why)
-                       ? topic_view_shows(view, record, reader)
-                       : where_matches_decoded(&view->where, &decoded,
-                                               &decimals, reader);
+        is_shown =
+            decoder_json_marked(schema, record->value, &scratch, &decoded.value,
+                                &marks, &why)
+                ? topic_view_shows(view, record, reader)
+                : where_matches_decoded(&view->where, &decoded, &marks, reader);
         arena_reset(&scratch);
         return is_shown;
     }

@@ -9,7 +9,7 @@
 #include "base/array.h"
 #include "base/jsonpath.h"
 #include "base/must.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 #include <stdio.h>
 
 /* The conditions of one JSON field; the `end` of its node. */
@@ -23,7 +23,7 @@ struct where_link {
 struct where_walk {
     struct jsonscan scan;
     const struct condition_reader *reader;
-    const struct json_decimals *decimals;
+    const struct json_marks *marks;
     size_t passed_count;
     bool saw_dot;
     bool saw_misfit; /* an array or a text, where a path expects an object */
@@ -156,15 +156,19 @@ static bool where_marked_passes(const struct where_walk *walk,
                                 const struct jsonscan_value *value,
                                 const struct json_mark *mark)
 {
-    char digits[sizeof("2147483647")];
+    char digits[sizeof("255")];
     const struct condition *c = link->condition;
     bool by_name;
     bool by_number;
     struct jsonscan_value number = {.kind = JSONSCAN_NUMBER};
 
-    if (mark->enum_number < 0) {
+    if (mark->logical_id == LOGICAL_ID_DECIMAL) {
         return condition_passes_decimal(&link->for_decimals, value->text,
                                         walk->reader);
+    }
+    /* A wrapper stays an object, or an upgrade would widen running views. */
+    if (mark->logical_id != 0) {
+        return condition_passes_json(c, value, walk->reader);
     }
     snprintf(digits, sizeof(digits), "%d", mark->enum_number);
     number.text = str_of(digits);
@@ -178,7 +182,7 @@ static bool where_link_passes(const struct where_walk *walk,
                               const struct where_link *link,
                               const struct jsonscan_value *value)
 {
-    const struct json_mark *mark = json_decimals_find(walk->decimals, value);
+    const struct json_mark *mark = json_marks_find(walk->marks, value);
 
     return mark != NULL
                ? where_marked_passes(walk, link, value, mark)
@@ -255,11 +259,11 @@ static bool where_search_passes(const struct where_walk *walk,
 /* A path that does not fit the value fails, even with `exists = false`: an
  * array or a text may hold that name. */
 static bool where_json_passes(const struct where *where, struct str value,
-                              const struct json_decimals *decimals,
+                              const struct json_marks *marks,
                               const struct condition_reader *reader)
 {
     struct where_walk walk = {
-        .scan = path_scan(value), .reader = reader, .decimals = decimals};
+        .scan = path_scan(value), .reader = reader, .marks = marks};
     struct str json =
         str_sub(walk.scan.at, (size_t)(walk.scan.end - walk.scan.at));
 
@@ -279,12 +283,12 @@ static bool where_json_passes(const struct where *where, struct str value,
 }
 
 bool where_matches_key_fields(const struct where *where, struct str key,
-                              const struct json_decimals *decimals,
+                              const struct json_marks *marks,
                               const struct condition_reader *reader)
 {
     return where->of_key == NULL ||
            where_matches_decoded(where->of_key, &(struct record){.value = key},
-                                 decimals, reader);
+                                 marks, reader);
 }
 
 bool where_matches(const struct where *where, const struct record *record,
@@ -295,7 +299,7 @@ bool where_matches(const struct where *where, const struct record *record,
 
 bool where_matches_decoded(const struct where *where,
                            const struct record *record,
-                           const struct json_decimals *decimals,
+                           const struct json_marks *marks,
                            const struct condition_reader *reader)
 {
     struct str value = record->value;
@@ -318,5 +322,5 @@ bool where_matches_decoded(const struct where *where,
     }
     return where->paths.children == NULL ||
            (!str_is_null(value) &&
-            where_json_passes(where, value, decimals, reader));
+            where_json_passes(where, value, marks, reader));
 }

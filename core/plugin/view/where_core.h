@@ -10,7 +10,7 @@
 #include "plugin/view/path_core.h"
 #include "wire/record.h"
 
-struct json_decimals;
+struct json_marks;
 
 enum { WHERE_CONDITIONS_MAX = 64 };
 
@@ -37,15 +37,15 @@ struct where where_compile(const struct condition *conditions, size_t count,
 bool where_matches(const struct where *where, const struct record *record,
                    const struct condition_reader *reader);
 /* The same for a decoded value, whose decimals are compared as numbers.
- * decimals: NULL has none. */
+ * marks: NULL has none. */
 bool where_matches_decoded(const struct where *where,
                            const struct record *record,
-                           const struct json_decimals *decimals,
+                           const struct json_marks *marks,
                            const struct condition_reader *reader);
 /* Whether the conditions on fields of the key hold. Only this function tests
  * them. key: decoded; may be null. */
 bool where_matches_key_fields(const struct where *where, struct str key,
-                              const struct json_decimals *decimals,
+                              const struct json_marks *marks,
                               const struct condition_reader *reader);
 /* Whether the conditions on the key and the headers hold. */
 bool where_matches_key_and_headers(const struct where *where,

@@ -3,7 +3,7 @@
 
 #include "base/jsonpath.h"
 #include "base/registry.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 #include "plugin/tm/key_name_core.h"
 
 /* Later records are only counted, so that a long search keeps its speed. */
@@ -15,6 +15,7 @@ struct where_clue {
     struct where exists; /* only that its field exists */
     bool has_passed;
     bool has_field;
+    const struct logical_type *message; /* that the field is; or NULL */
     bool has_kind[JSONSCAN_ARRAY + 1];
     size_t array_bytes; /* of the path to an array that lacks an index, or 0 */
 };
@@ -41,42 +42,49 @@ static void where_miss_begin(struct where_miss *miss)
     }
 }
 
-/* A missing field counts as null, and a decimal as a number. */
+/* A missing field counts as null, and a decimal as a number. message: gets the
+ * type of a wrapper or the like; may be NULL. */
 static enum jsonscan_kind where_miss_kind(struct str value, struct str path,
-                                          const struct json_decimals *decimals)
+                                          const struct json_marks *marks,
+                                          const struct logical_type **message)
 {
     struct jsonscan scan = path_scan(value);
     struct str json = str_sub(scan.at, (size_t)(scan.end - scan.at));
     struct jsonpath_search found = {0};
+    const struct logical_type *type;
 
     if (!jsonpath_find(&found, json, path)) {
         return JSONSCAN_NULL;
     }
-    return json_decimals_has(decimals, &found.value) ? JSONSCAN_NUMBER
-                                                     : found.value.kind;
+    type = json_mark_type(json_marks_find(marks, &found.value));
+    if (type->part != NULL && message != NULL) {
+        *message = type;
+    }
+    return type->kind == LOGICAL_DECIMAL ? JSONSCAN_NUMBER : found.value.kind;
 }
 
 static void where_miss_examine(struct where_clue *clue,
                                const struct record *record,
-                               const struct json_decimals *decimals)
+                               const struct json_marks *marks)
 {
     const struct condition *c = clue->alone.conditions;
     struct str path = c->name;
 
     clue->has_passed =
-        clue->has_passed || where_matches_decoded(&clue->alone, record,
-                                                  decimals, &where_miss_reader);
+        clue->has_passed ||
+        where_matches_decoded(&clue->alone, record, marks, &where_miss_reader);
     clue->has_field = clue->has_field ||
                       where_matches(&clue->exists, record, &where_miss_reader);
     if (clue->has_passed || c->place != CONDITION_JSON ||
         record->value.len == 0) {
         return;
     }
-    clue->has_kind[where_miss_kind(record->value, path, decimals)] = true;
+    clue->has_kind[where_miss_kind(record->value, path, marks,
+                                   &clue->message)] = true;
     for (size_t i = 0; !clue->has_field && i + 1 < path.len; i++) {
         if (path.ptr[i] == '.' &&
             strchr("0123456789", path.ptr[i + 1]) == NULL &&
-            where_miss_kind(record->value, str_sub(path.ptr, i), NULL) ==
+            where_miss_kind(record->value, str_sub(path.ptr, i), NULL, NULL) ==
                 JSONSCAN_ARRAY) {
             clue->array_bytes = i;
         }
@@ -126,7 +134,7 @@ static void where_miss_note(struct where_miss *miss,
         bool is_key = miss->where->conditions[i].place == CONDITION_KEY_JSON;
 
         where_miss_examine(&miss->clues[i], is_key ? &key : tested,
-                           is_key ? in->key_decimals : in->decimals);
+                           is_key ? in->key_marks : in->marks);
     }
 }
 
@@ -139,8 +147,8 @@ bool where_miss_test(struct where_miss *miss, const struct where_record *in)
     tested.key = where_miss_key(miss->where, in, &scratch);
     tested.value = in->decoded->value;
     matches = where_matches_key_fields(miss->where, in->decoded->key,
-                                       in->key_decimals, &where_miss_reader) &&
-              where_matches_decoded(miss->where, &tested, in->decimals,
+                                       in->key_marks, &where_miss_reader) &&
+              where_matches_decoded(miss->where, &tested, in->marks,
                                     &where_miss_reader);
     miss->has_match |= matches;
     if (!miss->has_match && ++miss->count <= WHERE_MISS_RECORDS_MAX) {
@@ -214,6 +222,9 @@ static struct str where_miss_cause(const struct where_clue *clue,
     if (!clue->has_field && !c->must_be_missing) {
         return arena_printf(arena, "no record has the field \"%.*s\"",
                             STR_ARG(c->field));
+    }
+    if (clue->message != NULL && !c->must_be_missing) {
+        return logical_advise_path(clue->message, c->field, arena);
     }
     if (clue->has_kind[JSONSCAN_TEXT] && !clue->has_kind[JSONSCAN_NUMBER] &&
         (c->min.kind == JSONSCAN_NUMBER || c->max.kind == JSONSCAN_NUMBER)) {

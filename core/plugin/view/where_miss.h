@@ -18,8 +18,8 @@ struct where_miss {
 struct where_record {
     const struct record *fetched;
     const struct record *decoded;
-    const struct json_decimals *key_decimals;
-    const struct json_decimals *decimals;
+    const struct json_marks *key_marks;
+    const struct json_marks *marks;
 };
 
 /* Whether all conditions hold for a reader without a name. Until the first

@@ -3,6 +3,7 @@
 #include "tools/client/schema_lookup.h"
 
 #include "metadata/model/registry_core.h"
+#include "plugin/format/schema_cache.h"
 #include "plugin/lua/watchdog.h"
 #include "tools/client/ask.h"
 #include "tools/client/client.h"
@@ -187,6 +188,29 @@ struct decoder schema_lookup_decoder(struct schema_lookup *lookup)
     return (struct decoder){.look_up = lookup_resolve, .arg = lookup};
 }
 
+/* Loads the times of an Avro schema, which may be declared in its references.
+ * Returns the schema again, because a question may replace the registry. */
+static const struct registry_schema *
+lookup_load_times(struct schema_lookup *lookup,
+                  const struct registry_schema *schema)
+{
+    const struct loaded_schema *loaded = schema_cache_find(schema);
+    struct decoder_need need = {.id = schema->id,
+                                .with_versions =
+                                    schema->references.len > strlen("[]")};
+    const struct registry *registry;
+
+    if (loaded != NULL && loaded->has_details) {
+        return schema;
+    }
+    registry = lookup_find(lookup, need);
+    schema = registry_find_schema(registry, need.id);
+    if (schema != NULL) {
+        (void)schema_cache_load_detailed(registry, schema);
+    }
+    return schema;
+}
+
 static struct str lookup_json(struct schema_lookup *lookup, struct str bytes)
 {
     struct decoder decoder = schema_lookup_decoder(lookup);
@@ -194,9 +218,13 @@ static struct str lookup_json(struct schema_lookup *lookup, struct str bytes)
     struct str json = STR_NULL;
     struct why why;
 
-    lookup->decimals.count = 0;
+    if (lookup->marks.wants_times && schema != NULL &&
+        schema->type == REGISTRY_AVRO) {
+        schema = lookup_load_times(lookup, schema);
+    }
+    lookup->marks.count = 0;
     return schema == NULL || decoder_json_marked(schema, bytes, &lookup->arena,
-                                                 &json, &lookup->decimals, &why)
+                                                 &json, &lookup->marks, &why)
                ? bytes
                : json;
 }
@@ -208,7 +236,7 @@ struct record schema_lookup_decode(struct schema_lookup *lookup,
 
     arena_reset(&lookup->arena);
     decoded.key = lookup_json(lookup, record->key);
-    lookup->key_decimals = lookup->decimals;
+    lookup->key_marks = lookup->marks;
     decoded.value = lookup_json(lookup, record->value);
     return decoded;
 }

@@ -7,7 +7,7 @@
 #include "base/map.h"
 #include "base/why.h"
 #include "plugin/format/decoder.h"
-#include "plugin/format/json_decimals.h"
+#include "plugin/format/json_marks.h"
 #include "wire/record.h"
 
 /* Zero knows no schema. End it with schema_lookup_fini(). */
@@ -29,8 +29,8 @@ struct schema_lookup {
     enum err err;
     struct why why;
     bool has_given_up; /* at the first question; why has the reason */
-    struct json_decimals decimals; /* of the last decoded value */
-    struct json_decimals key_decimals;
+    struct json_marks marks; /* of the last decoded value */
+    struct json_marks key_marks;
     /* private from here on */
     int64_t seen_fetches;
     bool is_fresh;

@@ -4,6 +4,7 @@
 
 #include "base/jsonpath.h"
 #include "base/must.h"
+#include "tools/sql/field_types.h"
 
 enum {
     FIELD_SHORT_BYTES = 128,
@@ -101,7 +102,7 @@ bool json_field_find(struct str json, const char *path, bool *is_checked,
 }
 
 /* SQLite allocates twice for a text without a NUL, if a function reads it. */
-static void field_result(sqlite3_context *context, struct str text)
+void json_field_result(sqlite3_context *context, struct str text)
 {
     char copy[FIELD_SHORT_BYTES];
 
@@ -125,7 +126,7 @@ static bool field_scan(struct json_fields *fields, sqlite3_context *context,
     }
     *is_checked = true;
     if (!str_is_null(found)) {
-        field_result(context, found);
+        json_field_result(context, found);
     } else if (search.saw_dot && fields->warning->text[0] == '\0') {
         const char *steps = path + 1 + (path[1] == '.');
 
@@ -288,9 +289,9 @@ static void field_call(sqlite3_context *context, int count,
 }
 
 /* Sets the result for a simple field. False: SQLite must convert it. */
-static bool field_convert(sqlite3_context *context, sqlite3_value *field)
+static bool field_convert(sqlite3_context *context, sqlite3_value *field,
+                          struct str text)
 {
-    struct str text = field_text(field);
     struct jsonscan scan = {.at = text.ptr};
     struct jsonscan_value it;
 
@@ -320,9 +321,18 @@ static void field_call_value(sqlite3_context *context, int count,
                              sqlite3_value **values)
 {
     struct json_fields *fields = sqlite3_user_data(context);
+    struct str text = field_text(values[0]);
 
-    (void)count;
-    if (!field_convert(context, values[0]) &&
+    if (count > 1 && text.len > 0 && text.ptr[0] == ' ' &&
+        field_type_give(context, text,
+                        (enum field_use)sqlite3_value_int(values[1]),
+                        fields->warning)) {
+        return;
+    }
+    if (count > 2 && field_type_give_day(context, text, fields->warning)) {
+        return;
+    }
+    if (!field_convert(context, values[0], text) &&
         field_prepare(context, "select ?1 ->> '$'", &fields->converter)) {
         field_ask(fields, fields->converter, context,
                   sqlite3_bind_value(fields->converter, 1, values[0]));
@@ -335,8 +345,11 @@ void json_field_register(sqlite3 *db, struct json_fields *fields)
 
     must(sqlite3_create_function(db, "json_field", 2, flags, fields, field_call,
                                  NULL, NULL) == SQLITE_OK);
-    must(sqlite3_create_function(db, "json_field_value", 1, flags, fields,
-                                 field_call_value, NULL, NULL) == SQLITE_OK);
+    for (int count = 1; count <= 3; count++) {
+        must(sqlite3_create_function(db, "json_field_value", count, flags,
+                                     fields, field_call_value, NULL,
+                                     NULL) == SQLITE_OK);
+    }
 }
 
 void json_field_fini(struct json_fields *fields)

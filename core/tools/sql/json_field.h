@@ -3,8 +3,9 @@
  *   json_field(json, path)
  *       The field, as JSON. If json is malformed, so is the field: SQLite then
  *       raises that error only if the query uses the field.
- *   json_field_value(field)
- *       The same as field ->> '$', but faster.
+ *   json_field_value(field [, use [, 1]])
+ *       The same as field ->> '$', but faster. field_types.h explains the use.
+ *       With the 1, it also does the work of time_day(), to spare a call.
  *
  * A path with `$` is SQLite's. Versions of SQLite disagree about a short path
  * such as 'a.b', so base/jsonpath.h decides its meaning. */
@@ -44,5 +45,7 @@ void json_field_give(struct json_fields *fields, sqlite3_context *context,
  * json_field_give(), because the text is unusual or deserves a warning. */
 MUST_USE bool json_field_find(struct str json, const char *path,
                               bool *is_checked, struct str *out);
+/* Sets the result to such a part. */
+void json_field_result(sqlite3_context *context, struct str text);
 
 #endif

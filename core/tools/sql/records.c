@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "tools/sql/decimal_watch.h"
+#include "tools/sql/type_watch.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
 #include "tools/sql/records_fetch.h"
@@ -295,6 +295,7 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
     fields_reader_fini(&cursor->fields);
     cursor->fields.fields = cursor->options->fields;
     cursor->fields.json = cursor->options->json;
+    cursor->fields.marks = &cursor->decoded.schemas.marks;
     records_leave(cursor);
     err = records_plan_read(number, text, values, &cursor->query, &cursor->why);
     if (err) {
@@ -412,13 +413,15 @@ static int records_of_consumers(struct records_cursor *cursor,
                                           .is_fetched = cursor->row ==
                                                         &cursor->fetch.row};
 
+    place.wants_times =
+        cursor->options->watch != NULL && cursor->options->watch->wants_times;
     if (records_decoded_find(&cursor->decoded, &place, &value, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
         return SQLITE_ERROR;
     }
-    if (cursor->options->watch != NULL && !is_key) {
-        decimal_watch_see(cursor->options->watch, value,
-                          &cursor->decoded.schemas.decimals);
+    if (cursor->options->watch != NULL) {
+        type_watch_see(cursor->options->watch, is_key, value,
+                          &cursor->decoded.schemas.marks);
     }
     records_bytes(cursor, context, value);
     return SQLITE_OK;

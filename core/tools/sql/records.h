@@ -38,7 +38,7 @@ struct records_options {
     const struct sql_viewer *viewer; /* borrowed; NULL: all may be read */
     /* Borrowed, or NULL: gets the place of each key and value that is read. */
     struct records_place *read;
-    struct decimal_watch *watch; /* the same for each value of `decoded` */
+    struct type_watch *watch; /* the same for each value of `decoded` */
     /* Both are borrowed, or both are NULL: the columns of fields are NULL. */
     const struct records_fields *fields;
     struct json_fields *json;

@@ -233,6 +233,7 @@ enum err records_decoded_find(struct records_decoded *decoded,
         err = decoded_search(decoded, place->offset, value, why);
     }
     if (!err) {
+        decoded->schemas.marks.wants_times = place->wants_times;
         *value = schema_lookup_decode(&decoded->schemas,
                                       &(struct record){.value = *value})
                      .value;

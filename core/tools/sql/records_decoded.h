@@ -12,7 +12,7 @@
 
 /* Of one cursor. Zero is valid. */
 struct records_decoded {
-    struct schema_lookup schemas; /* has the decimals of the last value */
+    struct schema_lookup schemas; /* has the marks of the last value */
     char *topic; /* private from here on; NULL: none was asked about */
     bool is_as_stored;
     bool is_only_local; /* other brokers cannot be asked */
@@ -36,6 +36,7 @@ struct records_decoded_place {
     int64_t partition;
     int64_t offset;
     bool is_key;     /* serializers do not change keys */
+    bool wants_times; /* as in struct json_marks */
     bool is_fetched; /* the serializers have run already */
 };
 

@@ -1,6 +1,7 @@
 /* records_fields.c - see records_fields.h. */
 #include "tools/sql/records_fields.h"
 
+#include "plugin/format/json_marks.h"
 #include "tools/sql/records_text.h"
 
 /* Records beyond these limits weigh 1 each. */
@@ -109,6 +110,51 @@ int fields_reader_choose(struct fields_reader *reader, sqlite3_context *context,
     return (int)field->column;
 }
 
+/* The number of blanks that tell the type of a field: see field_types.h.
+ * found: its JSON, or null. */
+static size_t fields_count_blanks(const struct fields_reader *reader,
+                                  const struct records_field *field,
+                                  struct str found)
+{
+    const struct json_mark *mark =
+        field->uses == 0 || found.len == 0
+            ? NULL
+            : json_marks_at(reader->marks, found.ptr);
+
+    return mark != NULL &&
+                   field_type_needs_id(json_mark_type(mark), field->uses)
+               ? mark->logical_id
+               : 0;
+}
+
+/* Sets the result to a field that may be converted. False: it is not set. */
+static bool fields_give_typed(struct fields_reader *reader,
+                              sqlite3_context *context, struct str json)
+{
+    const struct records_field *field = reader->field;
+    struct str found;
+    size_t blanks;
+    char *text;
+
+    if (field->uses == 0 || reader->marks->count == 0 ||
+        !json_field_find(json, field->path, &reader->is_json[field->column],
+                         &found)) {
+        return false;
+    }
+    blanks = fields_count_blanks(reader, field, found);
+    if (blanks > 0) {
+        text = sqlite3_mprintf("%*s%.*s", (int)blanks, "", STR_ARG(found));
+        if (text == NULL) {
+            sqlite3_result_error_nomem(context);
+        } else {
+            sqlite3_result_text(context, text, -1, sqlite3_free);
+        }
+    } else if (!str_is_null(found)) {
+        json_field_result(context, found);
+    }
+    return true;
+}
+
 /* Joins all fields of the text. Returns the bytes; 0: they are too long, or
  * only json_field_give() can read them. */
 static size_t fields_join(struct fields_reader *reader, struct str json,
@@ -120,15 +166,21 @@ static size_t fields_join(struct fields_reader *reader, struct str json,
     for (size_t i = 0; i < reader->fields->count; i++) {
         const struct records_field *field = &reader->fields->items[i];
         struct str found;
+        size_t blanks;
 
         if (!fields_is_of(field, column)) {
             continue;
         }
         if (!json_field_find(json, field->path, &reader->is_json[column],
-                             &found) ||
-            found.len >= FIELDS_KEY_BYTES_MAX - bytes) {
+                             &found)) {
             return 0;
         }
+        blanks = fields_count_blanks(reader, field, found);
+        if (blanks + found.len >= FIELDS_KEY_BYTES_MAX - bytes) {
+            return 0;
+        }
+        memset(key + bytes, ' ', blanks);
+        bytes += blanks;
         memcpy(key + bytes, found.len == 0 ? "" : found.ptr, found.len);
         bytes += found.len;
         key[bytes++] = '\0';
@@ -164,6 +216,9 @@ bool fields_reader_give(struct fields_reader *reader, sqlite3_context *context,
 
     if (field == NULL) {
         return false;
+    }
+    if (fields_give_typed(reader, context, bytes)) {
+        return true;
     }
     is_text = reader->is_json[field->column] || records_is_text(bytes);
     if (!field->is_weight) {

@@ -14,8 +14,11 @@
 
 #include "base/arena.h"
 #include "base/map.h"
+#include "tools/sql/field_types.h"
 #include "tools/sql/json_field.h"
 #include "tools/sql/records_plan.h"
+
+struct json_marks;
 
 enum { RECORDS_FIELDS_MAX = 32 }; /* further fields keep their whole column */
 
@@ -25,6 +28,7 @@ struct records_fields {
     struct records_field {
         enum records_column column; /* has the JSON */
         const char *path;           /* as for json_field_give(); borrowed */
+        unsigned uses;              /* a bit for each enum field_use */
         bool is_weight;             /* by all fields of that column */
     } items[RECORDS_FIELDS_MAX];
 };
@@ -33,6 +37,7 @@ struct records_fields {
 struct fields_reader {
     const struct records_fields *fields; /* borrowed; NULL: none is assigned */
     struct json_fields *json;            /* borrowed */
+    const struct json_marks *marks;      /* of `decoded`; borrowed */
     bool is_repeating;                   /* the last record is over */
     const struct records_field *field;   /* private from here on */
     bool is_json[RECORDS_FIELD];         /* known of this row's columns */

@@ -187,7 +187,8 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     struct rewrite r = {.db = sqlite3_db_handle(query),
                         .arena = arena,
                         .mistake = mistake,
-                        .text = sqlite3_sql(query),
+                        .text =
+                            arena_str(arena, str_of(sqlite3_sql(query))).ptr,
                         .earliest_ms = INT64_MIN};
     size_t count = (size_t)sqlite3_column_count(query);
     const struct term *column = NULL;

@@ -15,7 +15,7 @@
 #define SQL_REWRITE_H
 
 #include "base/arena.h"
-#include "tools/sql/decimal_watch.h"
+#include "tools/sql/type_watch.h"
 #include "tools/sql/records_fields.h"
 #include "tools/sql/sql.h"
 
@@ -31,7 +31,7 @@ struct rewritten {
     /* The earliest lower limit that the query sets for date() or datetime() of
      * a time column; INT64_MIN: it sets none. */
     int64_t earliest_ms;
-    struct decimal_watch watch;
+    struct type_watch watch;
     struct records_fields fields; /* the hidden columns that text names */
 };
 
@@ -42,8 +42,8 @@ MUST_USE enum err rewrite_query(struct sqlite3_stmt *query, struct arena *arena,
                                 struct rewritten *out,
                                 struct sql_mistake *mistake);
 
-/* Defines warn_if_unlike() and the collation warn_if_numbers for rewritten
- * queries. warning: borrowed; gets a text if it is empty. */
+/* Defines warn_if_unlike() and the collations for rewritten queries.
+ * warning: borrowed; gets a text if it is empty. */
 void rewrite_register(struct sqlite3 *db, struct why *warning);
 
 #endif

@@ -184,6 +184,7 @@ static int doubt_collate(void *arg, int a_bytes, const void *a_text,
 
 void rewrite_register(sqlite3 *db, struct why *warning)
 {
+    field_types_register(db);
     must(sqlite3_create_collation(db, "warn_if_numbers", SQLITE_UTF8, warning,
                                   doubt_collate) == SQLITE_OK);
     must(sqlite3_create_function(

@@ -75,32 +75,41 @@ static struct term *expr_parentheses(struct rewrite *r)
     if (items != NULL && items->next == NULL) {
         term->type = items->type;
         term->name = is_query ? STR_NULL : items->name;
+        term->choices = is_query ? NULL : items;
     }
     return term;
 }
 
-/* Reads from after CASE. */
-static struct type expr_case(struct rewrite *r)
+/* Reads from after CASE, which is the token `first`. */
+static struct term *expr_case(struct rewrite *r, size_t first)
 {
     struct term *base = rewrite_is(r, r->at, "when") ? NULL : expr_read(r);
     struct type type = {.kind = TYPE_NULL};
     struct term *last = base;
+    struct term *choices = NULL;
+    struct term *term;
 
-    while (rewrite_take(r, "when")) {
-        struct term *when = expr_read(r);
+    while (rewrite_is(r, r->at, "when else")) {
+        if (rewrite_take(r, "when")) {
+            struct term *when = expr_read(r);
 
-        if (last != NULL) {
-            last = last->next = when;
+            if (last != NULL) {
+                last = last->next = when;
+            } else {
+                (void)field_use(r, when, FIELD_VALUE);
+            }
         }
-        (void)rewrite_take(r, "then");
-        type = type_either(type, expr_read(r)->type);
-    }
-    if (rewrite_take(r, "else")) {
-        type = type_either(type, expr_read(r)->type);
+        (void)rewrite_take(r, "then else");
+        term = expr_read(r);
+        type = type_either(type, term->type);
+        term->next = choices;
+        choices = term;
     }
     (void)rewrite_take(r, "end");
     type_compare(r, base, false);
-    return type;
+    term = expr_computed(r, first, type);
+    term->choices = choices;
+    return term;
 }
 
 /* Reads from after CAST. */
@@ -111,6 +120,9 @@ static struct type expr_cast(struct rewrite *r)
     struct token to = rewrite_token(r, r->at + 1);
 
     doubt_cast(r, term, to);
+    if (type_of_cast(term->type, to).converts_text) {
+        (void)field_use(r, term, FIELD_VALUE);
+    }
     r->at = after;
     return type_of_cast(term->type, to);
 }
@@ -121,10 +133,12 @@ static bool expr_is_headers(const struct term *term)
            token_is((struct token){TOKEN_WORD, term->name}, "headers");
 }
 
-/* Reads from after the name of a function. */
-static struct type expr_call(struct rewrite *r, struct token function)
+/* Reads from after the name of a function, which is the token `first`. */
+static struct term *expr_call(struct rewrite *r, size_t first)
 {
+    struct token function = rewrite_token(r, first);
     struct term *arguments = expr_parentheses(r)->items;
+    struct term *term;
     struct type type;
 
     if (rewrite_is(r, r->at + 1, "(") && rewrite_take(r, "filter")) {
@@ -143,9 +157,14 @@ static struct type expr_call(struct rewrite *r, struct token function)
     type.field = field_of_call(r, function, arguments);
     type.hides_numbers |=
         token_is(function, "json_extract") && expr_is_headers(arguments);
-    json_rewrite_call(r, function, arguments);
+    term = expr_computed(r, first, type);
+    term->choices = field_choices(function, arguments);
+    term->compares_choices = token_is(function, "min max nullif") &&
+                             arguments != NULL && arguments->next != NULL;
+    term->site = json_rewrite_call(r, function, arguments);
+    field_pass(r, function, arguments);
     doubt_call(r, function, arguments);
-    return type;
+    return term;
 }
 
 /* Reads from after the first name of [[schema.]table.]column. */
@@ -175,18 +194,20 @@ static struct term *expr_primary(struct rewrite *r)
     }
     r->at++;
     if (token_is(token, "not")) {
-        (void)expr_above(r, LEVEL_NOT);
+        (void)field_use(r, expr_above(r, LEVEL_NOT), FIELD_VALUE);
         return expr_of(r, first, TYPE_NUMBER);
     }
     if (token_is(token, "+ - ~")) {
-        struct type type = expr_above(r, LEVEL_SIGN)->type;
+        const struct term *operand = expr_above(r, LEVEL_SIGN);
 
-        return expr_computed(
-            r, first,
-            token_is(token, "+") ? type : (struct type){.kind = TYPE_NUMBER});
+        if (token_is(token, "+")) {
+            return expr_computed(r, first, operand->type);
+        }
+        (void)field_use(r, operand, FIELD_VALUE);
+        return expr_computed(r, first, (struct type){.kind = TYPE_NUMBER});
     }
     if (token_is(token, "case")) {
-        return expr_computed(r, first, expr_case(r));
+        return expr_case(r, first);
     }
     if (token_is(token, "null true false")) {
         return expr_of(r, first, TYPE_NULL);
@@ -212,9 +233,8 @@ static struct term *expr_primary(struct rewrite *r)
         token_is(token, "offset rows range groups")) {
         return expr_column(r, first);
     }
-    return token_is(token, "cast")
-               ? expr_new(r, first, expr_cast(r))
-               : expr_computed(r, first, expr_call(r, token));
+    return token_is(token, "cast") ? expr_new(r, first, expr_cast(r))
+                                   : expr_call(r, first);
 }
 
 static bool expr_has_collation(const struct rewrite *r, const struct term *term)
@@ -283,6 +303,7 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         expr_above(r, token_is(sign, "between") ? LEVEL_AND : LEVEL_EQUAL);
     if (token_is(sign, "like glob regexp match")) {
         type_match(r, left, left->next);
+        field_match(r, left, left->next);
         if (rewrite_take(r, "escape")) {
             (void)expr_above(r, LEVEL_EQUAL);
         }
@@ -306,6 +327,8 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
 {
     struct token sign = rewrite_token(r, r->at++);
     struct type type = {.kind = TYPE_NUMBER};
+    struct json_site *site = NULL;
+    struct term *term;
 
     if (level == LEVEL_COLLATE) {
         left->last = r->at++;
@@ -327,17 +350,26 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
         if (token_is(sign, "+ - * /")) {
             doubt_arithmetic(r, left, right);
         }
+        if (level != LEVEL_TEXT) {
+            const struct type none = {0};
+
+            (void)field_meet(r, left, level == LEVEL_SUM ? right->type : none);
+            (void)field_meet(r, right, level == LEVEL_SUM ? left->type : none);
+        }
         type = type_of_operator(r, left, sign, right);
         type.field = NULL;
         if (token_is(sign, "-> ->>")) {
             type.field = field_below(r, left->type.field, right);
             type.hides_numbers = token_is(sign, "->") || expr_is_headers(left);
-            json_rewrite_arrow(r, left, right);
+            site = json_rewrite_arrow(r, left, right);
         }
     } else {
-        (void)expr_above(r, level);
+        (void)field_use(r, left, FIELD_VALUE);
+        (void)field_use(r, expr_above(r, level), FIELD_VALUE);
     }
-    return expr_computed(r, left->first, type);
+    term = expr_computed(r, left->first, type);
+    term->site = site;
+    return term;
 }
 
 static enum expr_level expr_next_level(const struct rewrite *r)
@@ -384,6 +416,9 @@ struct term *expr_read_all(struct rewrite *r, size_t end)
         if (!rewrite_take(r, ", * where group by having order limit as "
                              "distinct all")) {
             *last = expr_read(r);
+            if (rewrite_is(r, (*last)->first - 1, "where having on")) {
+                (void)field_use(r, *last, FIELD_VALUE);
+            }
             /* In ORDER BY, a result hides a column of the same name. */
             if (is_order && ((*last)->first != (*last)->last ||
                              !select_has_result(r, (*last)->name))) {

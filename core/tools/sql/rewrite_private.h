@@ -66,6 +66,10 @@ struct term {
     bool is_query;      /* a query in parentheses */
     struct term *items; /* the columns of that query, or a row's expressions */
     const struct term *expression; /* of a result; otherwise NULL */
+    /* The operands of which it gives one, as coalesce() does; or NULL. */
+    const struct term *choices;
+    bool compares_choices;  /* as nullif() does */
+    struct json_site *site; /* of `column ->> path`; otherwise NULL */
     struct term *next;
 };
 
@@ -96,9 +100,10 @@ struct rewrite {
     const char *warning; /* the first one, or NULL */
     const char *text;
     int64_t earliest_ms; /* as in struct rewritten */
-    struct decimal_watch watch;
+    struct type_watch watch;
     struct records_fields fields;
-    enum records_column last_record; /* of the latest field; zero: none */
+    struct records_field *last_field; /* that got a hidden column */
+    enum records_column last_record;  /* of the latest field; zero: none */
     /* The compound queries around this token whose ORDER BY repeats an
      * expression of their results. Both must get the same changes. */
     int matching_count;
@@ -202,19 +207,43 @@ const char *field_below(struct rewrite *r, const char *parent,
 const char *field_of_call(struct rewrite *r, struct token function,
                           const struct term *arguments);
 const char *field_of_each(struct rewrite *r, const struct term *arguments);
+/* For term.choices of a function's result. */
+const struct term *field_choices(struct token function,
+                                 const struct term *arguments);
+/* Converts the term's fields for this use where it can, and watches them.
+ * Returns whether it has converted one. */
+bool field_use(struct rewrite *r, const struct term *term, enum field_use use);
+/* The same for a term that meets a value of this type in a comparison or a sum.
+ */
+bool field_meet(struct rewrite *r, const struct term *term, struct type other);
+/* The same for the arguments of any function. */
+void field_pass(struct rewrite *r, struct token function,
+                const struct term *arguments);
+/* The same for `term LIKE pattern` and its kin. */
+void field_match(struct rewrite *r, const struct term *term,
+                 const struct term *pattern);
 /* These note that the query orders by the term, or compares it with another. */
 void field_order(struct rewrite *r, const struct term *term);
 void field_compare(struct rewrite *r, const struct term *term,
                    const struct term *other, bool is_ordered);
+/* The same for `term IN (SELECT column ...)`. */
+void field_compare_in(struct rewrite *r, const struct term *term,
+                      const struct term *column);
 
 /* ---- rewrite_json.c ---- */
 
 /* These change `json -> step` or `json ->> step`, and a call of any function.
- */
-void json_rewrite_arrow(struct rewrite *r, const struct term *json,
-                        const struct term *step);
-void json_rewrite_call(struct rewrite *r, struct token function,
-                       const struct term *arguments);
+ * They return the result's site. */
+struct json_site *json_rewrite_arrow(struct rewrite *r, const struct term *json,
+                                     const struct term *step);
+struct json_site *json_rewrite_call(struct rewrite *r, struct token function,
+                                    const struct term *arguments);
+/* Converts the field for this use, unless it has a later use already. False:
+ * site is NULL, or its column has no schemas. */
+bool json_rewrite_use(struct rewrite *r, struct json_site *site,
+                      enum field_use use);
+/* Applies time_day() to any term. */
+void json_rewrite_day(struct rewrite *r, const struct term *term);
 /* Makes a SELECT of `records` alone add up weights instead of counting rows, if
  * that gives the same result. Call it after the SELECT was read.
  * first, end: its tokens after SELECT. where: `group` if it has no WHERE. */

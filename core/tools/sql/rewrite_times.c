@@ -409,11 +409,19 @@ void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
         return;
     }
     to = operands->type;
+    for (const struct term *at = operands; at != NULL; at = at->next) {
+        to = type_target(to, at->type);
+    }
     for (struct term *at = operands; at != NULL; at = at->next) {
+        /* It becomes a number, and so does a date among the other operands. */
+        if (to.kind == TYPE_TIME && !to.is_made &&
+            at->type.kind == TYPE_UNKNOWN) {
+            at->type.is_computed = false;
+            (void)field_meet(r, at, to);
+        }
         if (at != operands) {
             doubt_compare(r, operands, at, is_ordered);
         }
-        to = type_target(to, at->type);
         are_words &= at->type.is_mixed || at->type.kind == TYPE_TEXT ||
                      at->type.kind == TYPE_MISTAKEN;
         mixed_count += at->type.is_mixed;
@@ -446,6 +454,7 @@ void type_compare_in(struct rewrite *r, struct term *left, struct term *set)
         return;
     }
     to = type_target(left->type, set->items->type);
+    field_compare_in(r, left, set->items);
     type_apply(r, left, to, false);
     call = type_convert(r, set->first, set->items->type, to, false);
     if (call.before != NULL) {
@@ -637,16 +646,44 @@ static bool type_is_literal(const struct rewrite *r, const struct term *term,
            sqlite3_stricmp(token_value(token, r->arena).ptr, text) == 0;
 }
 
+/* Prepares the argument of a date function that only the rows show to be a
+ * time. takes_seconds: by the modifier 'unixepoch' or 'auto'. */
+static void type_unknown_argument(struct rewrite *r, const struct term *time,
+                                  bool takes_seconds)
+{
+    bool is_unknown = time->type.kind == TYPE_UNKNOWN;
+
+    /* A modifier from a column may be 'unixepoch'. */
+    if (type_is_literal(r, time->next, "julianday") ||
+        (time->next != NULL && !str_is_null(time->next->name))) {
+        (void)field_use(r, time, FIELD_VALUE);
+        return;
+    }
+    (void)field_use(r, time, takes_seconds ? FIELD_SECONDS : FIELD_DATE_CALL);
+    if (r->matching_count > 0) {
+        return;
+    }
+    if (takes_seconds && is_unknown) {
+        rewrite_wrap(r, time, "time_seconds(", ")");
+    } else if (!takes_seconds &&
+               (is_unknown || time->type.kind == TYPE_NUMBER)) {
+        json_rewrite_day(r, time);
+    }
+}
+
 /* Lets a date function read a time, which it would take for a Julian day. */
 static void type_date_argument(struct rewrite *r, const struct term *time)
 {
     double unit_ms = time->type.unit_ms;
+    bool takes_seconds = type_is_literal(r, time->next, "unixepoch") ||
+                         type_is_literal(r, time->next, "auto");
 
     if (time->type.kind != TYPE_TIME || time->type.is_made) {
+        type_unknown_argument(r, time, takes_seconds);
         return;
     }
-    if (type_is_literal(r, time->next, "unixepoch") ||
-        type_is_literal(r, time->next, "auto")) {
+    (void)field_meet(r, time, time->type);
+    if (takes_seconds) {
         if (unit_ms == 1) {
             rewrite_wrap(r, time, "time_seconds(", ")");
         }

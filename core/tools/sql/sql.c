@@ -61,7 +61,7 @@ struct sql {
     struct time_context times; /* of these three */
     struct permit permit;
     struct records_place read;
-    struct decimal_watch watch;
+    struct type_watch watch;
     struct records_fields fields;
     struct json_fields json;
     int64_t now_ms; /* when the query began */
@@ -537,20 +537,23 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
         if (is_good && !err && sink->warn) {
-            decimal_watch_warn(&sql->watch, &sql->warning);
+            type_watch_warn(&sql->watch, &sql->warning);
             sql_warn(sql, sink->warn);
         }
     }
     if (!is_good) {
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);
         mistake_explain_topic(sql->db, sql->partitions, text, mistake);
+        if (strstr(mistake->why.text, TIME_REMEDY) != NULL) {
+            type_watch_warn(&sql->watch, &mistake->why); /* has the cause */
+        }
         records_json_explain(sql->db, &sql->read, &mistake->why);
         if (sql->options.for_alert) {
             permit_explain_alert(sql->db, &mistake->why);
         }
     }
     sqlite3_finalize(query.statement);
-    sql->watch = (struct decimal_watch){0};
+    sql->watch = (struct type_watch){0};
     sql->fields.count = 0;
     arena_reset(&query.arena);
     *at = end == NULL ? text.len : (size_t)(end - text.ptr);

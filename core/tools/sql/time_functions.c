@@ -185,6 +185,51 @@ static void time_seconds(sqlite3_context *context, int count,
     }
 }
 
+bool time_give_day(sqlite3_context *context, double ms, bool is_whole,
+                   struct why *warning)
+{
+    static const double day_ms = 86400000;
+    static const double day_of_1970 = 2440587.5;
+    static const double day_of_year_1 = 1721425.5;
+    const char *remedy = NULL;
+
+    if (ms >= (is_whole ? day_of_year_1 : 0) &&
+        ms < time_end_ms / day_ms + day_of_1970) {
+        return false;
+    }
+    if (ms >= 19000101 && ms < 22000101) {
+        remedy = "if it is a date, write it as text, such as '2026-01-31'";
+    } else if (ms >= 1e8 && ms < 1e10) {
+        remedy = "if it counts seconds, write date(x, 'unixepoch')";
+    } else if (ms >= time_end_ms) {
+        remedy = "if it counts microseconds, divide it by 1000";
+    }
+    if (remedy != NULL && warning->text[0] == '\0') {
+        (void)why_set(
+            warning, ERR_INVALID,
+            "a date function reads %.0f as milliseconds since 1970; %s", ms,
+            remedy);
+    }
+    sqlite3_result_double(context, floor(ms) / day_ms + day_of_1970);
+    return true;
+}
+
+static void time_day(sqlite3_context *context, int count,
+                     sqlite3_value **values)
+{
+    int type = sqlite3_value_type(values[0]);
+    int64_t whole;
+    bool is_number = type == SQLITE_INTEGER || type == SQLITE_FLOAT ||
+                     str_to_i64(str_of(time_string(values[0])), &whole);
+
+    (void)count;
+    if (!is_number ||
+        !time_give_day(context, sqlite3_value_double(values[0]),
+                       type != SQLITE_FLOAT, sqlite3_user_data(context))) {
+        sqlite3_result_value(context, values[0]);
+    }
+}
+
 static void time_warn_if_number(sqlite3_context *context, int count,
                                 sqlite3_value **values)
 {
@@ -209,6 +254,7 @@ void time_functions_register(sqlite3 *db, struct why *warning)
         int arguments;
         void (*call)(sqlite3_context *, int, sqlite3_value **);
     } functions[] = {
+        {"time_day", 1, time_day},
         {"time_number", 3, time_number},
         {"time_seconds", 1, time_seconds},
         {"time_text", 2, time_text},

@@ -9,6 +9,9 @@
  *   time_seconds(value)
  *       A number that is too large to count seconds since 1970 is taken for
  *       milliseconds, and becomes seconds.
+ *   time_day(value)
+ *       For date functions: milliseconds since 1970 become a Julian day. Other
+ *       values stay, also fractions and the Julian days of the years 1 to 9999.
  *   warn_if_number(value)
  *       Gives the value, which the query compares with a string constant.
  *
@@ -16,7 +19,10 @@
 #ifndef SQL_TIME_FUNCTIONS_H
 #define SQL_TIME_FUNCTIONS_H
 
+#include <stdbool.h>
+
 struct sqlite3;
+struct sqlite3_context;
 struct why;
 
 /* What happens to text that is not a time. */
@@ -29,5 +35,8 @@ enum time_other { TIME_OTHER_STAYS, TIME_OTHER_FAILS, TIME_OTHER_WARNS };
 /* Gives the connection these functions. warning: borrowed; they set it while
  * its text is empty. */
 void time_functions_register(struct sqlite3 *db, struct why *warning);
+/* Sets the result of time_day() for a number. False: the number stays. */
+bool time_give_day(struct sqlite3_context *context, double ms, bool is_whole,
+                   struct why *warning);
 
 #endif

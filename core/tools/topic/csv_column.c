@@ -106,6 +106,33 @@ static char column_decimal_mark(const struct csv_column *column)
                : '.';
 }
 
+/* The fault of a number that probably means another date; or NULL. */
+static const char *column_doubt_time(const struct csv_column *column,
+                                     const struct logical_type *type,
+                                     struct arena *arena)
+{
+    const char *unit;
+    int64_t whole;
+
+    if (type == NULL || type->kind != LOGICAL_COUNT ||
+        !str_to_i64(column->cell, &whole)) {
+        return NULL;
+    }
+    if ((whole >= COLUMN_SERIAL_MIN && whole <= COLUMN_SERIAL_MAX) ||
+        (whole >= COLUMN_COMPACT_MIN && whole <= COLUMN_COMPACT_MAX)) {
+        return "looks like a spreadsheet's serial number or YYYYMMDD, not like "
+               "2026-11-25";
+    }
+    unit = logical_guess_unit(type, whole);
+    return unit == NULL
+               ? NULL
+               : arena_printf(arena,
+                              "seems to count %s, but a %s needs %s or a date "
+                              "such as 2026-11-25",
+                              unit, type->name, logical_unit_name(type))
+                     .ptr;
+}
+
 /* Spells the cell as a JSON number. Returns NULL, or its fault. */
 static const char *column_to_number(const struct csv_column *column,
                                     const struct csv_field *field,
@@ -114,18 +141,15 @@ static const char *column_to_number(const struct csv_column *column,
     struct column_number number = column_read_number(column);
     bool is_integer = field->type == CSV_NUMBER && !field->takes_fraction;
     size_t count = 0;
-    int64_t whole;
+    const char *fault;
     char *text;
 
     if (!number.is_valid) {
         /* The encoder reads dates and times. */
-        return field->is_time ? NULL : "is not a number";
+        return field->time != NULL ? NULL : "is not a number";
     }
-    if (field->is_date && str_to_i64(column->cell, &whole) &&
-        ((whole >= COLUMN_SERIAL_MIN && whole <= COLUMN_SERIAL_MAX) ||
-         (whole >= COLUMN_COMPACT_MIN && whole <= COLUMN_COMPACT_MAX))) {
-        return "looks like a spreadsheet's serial number or YYYYMMDD, not like "
-               "2026-11-25";
+    if ((fault = column_doubt_time(column, field->time, arena)) != NULL) {
+        return fault;
     }
     if (number.is_code && field->type == CSV_UNTYPED) {
         return "would lose characters as a number";
@@ -203,6 +227,9 @@ enum err csv_column_write(const struct csv_column *column,
 
     if (text.len == 0) {
         return column_write_empty(column, field, name, out, why);
+    }
+    if (field->is_wrapped && column_is_nested(text)) {
+        type = CSV_NESTED;
     }
     if (type == CSV_NUMBER) {
         fault = column_to_number(column, field, arena, &text);

@@ -2,7 +2,6 @@
 #include "tools/topic/csv_field.h"
 
 #include "base/csv.h"
-#include "plugin/format/protobuf_standard_core.h"
 
 /* Whether a field suits a column better than the best field so far. */
 static bool field_is_better(struct str name, struct str column,
@@ -27,15 +26,12 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind == AVRO_BOOLEAN) {
         field_allow(field, CSV_BOOL);
     } else if (type->kind <= AVRO_DOUBLE || type->logical == AVRO_DECIMAL) {
-        struct str name = type->logical_name;
+        const struct logical_type *logical = avro_logical_of(type);
 
         field->takes_fraction |=
             type->kind != AVRO_INT && type->kind != AVRO_LONG;
         field_allow(field, CSV_NUMBER);
-        field->is_time = name.len > 0 && type->logical == AVRO_PLAIN;
-        field->is_date = field->is_time &&
-                         !str_eq(name, STR_LIT("time-millis")) &&
-                         !str_eq(name, STR_LIT("time-micros"));
+        field->time = logical->unit_ns != 0 ? logical : field->time;
     } else if (type->kind == AVRO_RECORD || type->kind >= AVRO_ARRAY) {
         field_allow(field, CSV_NESTED);
         field->avro = type->kind == AVRO_RECORD ? type : field->avro;
@@ -67,24 +63,36 @@ struct csv_field csv_field_of_protobuf(const struct protobuf_type *message)
                               .protobuf = message};
 }
 
+/* in: has no parts. */
+static void field_allow_scalar(struct csv_field *field,
+                               const struct protobuf_field *in)
+{
+    bool is_text = in->kind == PROTOBUF_STRING || in->kind == PROTOBUF_BYTES ||
+                   in->kind == PROTOBUF_ENUM;
+
+    field->type = is_text                     ? CSV_TEXT
+                  : in->kind == PROTOBUF_BOOL ? CSV_BOOL
+                                              : CSV_NUMBER;
+    field->takes_fraction =
+        in->kind == PROTOBUF_FLOAT || in->kind == PROTOBUF_DOUBLE;
+}
+
 static struct csv_field field_of_protobuf(const struct protobuf_field *in)
 {
-    struct csv_field field = {.type = CSV_NUMBER, .is_binary = true};
+    struct csv_field field = {.is_binary = true};
 
-    if (in->is_repeated || in->kind == PROTOBUF_MESSAGE) {
-        field = csv_field_of_protobuf(in->is_repeated ? NULL : in->type);
-        if (protobuf_is_decimal(field.protobuf)) {
-            field.type = CSV_NUMBER;
-            field.takes_fraction = true;
-        }
-    } else if (in->kind == PROTOBUF_BOOL) {
-        field.type = CSV_BOOL;
-    } else if (in->kind == PROTOBUF_STRING || in->kind == PROTOBUF_BYTES ||
-               in->kind == PROTOBUF_ENUM) {
-        field.type = CSV_TEXT;
-    } else {
-        field.takes_fraction =
-            in->kind == PROTOBUF_FLOAT || in->kind == PROTOBUF_DOUBLE;
+    if (!in->is_repeated && in->kind != PROTOBUF_MESSAGE) {
+        field_allow_scalar(&field, in);
+        return field;
+    }
+    field = csv_field_of_protobuf(in->is_repeated ? NULL : in->type);
+    if (protobuf_is_decimal(field.protobuf)) {
+        field.type = CSV_NUMBER;
+        field.takes_fraction = true;
+    } else if (protobuf_logical(field.protobuf)->kind == LOGICAL_WRAPPER &&
+               in->type->count == 1) {
+        field_allow_scalar(&field, in->type->fields);
+        field.is_wrapped = true;
     }
     return field;
 }
@@ -192,7 +200,9 @@ struct csv_field csv_field_find(const struct csv_field *record, struct str name)
         }
     }
     for (size_t i = 0; message != NULL && i < message->count; i++) {
-        if (field_is_better(message->fields[i].name, name, &best)) {
+        if (field_is_better(message->fields[i].name, name, &best) ||
+            (str_is_null(best.name) &&
+             str_eq(message->fields[i].json_name, name))) {
             best = field_of_protobuf(&message->fields[i]);
             best.name = message->fields[i].name;
         }

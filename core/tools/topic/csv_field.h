@@ -17,8 +17,9 @@ struct csv_field {
     struct str name; /* as the schema spells it; null: it has no such field */
     enum csv_type type;
     bool is_binary; /* of Avro or Protobuf, whose encoder converts text */
-    bool is_time;   /* a number of Avro that may be written as a date or time */
-    bool is_date;   /* such a number that counts from 1970 */
+    /* Of a number of Avro that may be written as a date or time; or NULL. */
+    const struct logical_type *time;
+    bool is_wrapped;     /* a cell may also have its Protobuf message as JSON */
     bool takes_fraction; /* of a number */
     bool is_closed;      /* it may refuse a member that it does not name */
     bool is_nullable;

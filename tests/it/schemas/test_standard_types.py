@@ -135,10 +135,16 @@ def test_every_standard_type_is_decoded_from_a_descriptor_and_from_text(one):
     send(one, "text", [framed(schema_id, data[5:]) for data in sent])
     assert decoded(one, "text") == wanted
 
+    # The encoder refuses times that are out of range, as random ones are.
+    valid = [{**it, "interval": None, "datetime": None} for it in wanted]
     one.run("produce", "compiled", "--encode",
-            data="\n".join(map(json.dumps, wanted)))
-    assert [kind.FromString(data[6:])
-            for _, data in read(one, "compiled")] == values * 2
+            data="\n".join(map(json.dumps, valid)))
+    got = [kind.FromString(data[6:]) for _, data in read(one, "compiled")]
+    assert got[:len(values)] == values
+    for it in values:
+        it.ClearField("interval")
+        it.ClearField("datetime")
+    assert got[len(values):] == values
 
 
 def test_a_protobuf_decimal_is_text(one):
