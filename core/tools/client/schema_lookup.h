@@ -28,7 +28,7 @@ struct schema_lookup {
      * result. */
     enum err err;
     struct why why;
-    bool has_given_up; /* at the first question; why has the reason */
+    bool has_given_up;       /* at the first question; why has the reason */
     struct json_marks marks; /* of the last decoded value */
     struct json_marks key_marks;
     /* private from here on */

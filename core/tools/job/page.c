@@ -27,9 +27,8 @@ static bool page_take(void *arg, const struct receiver_record *in)
     struct page *page = search->page;
     struct merge_row *row;
     struct record decoded;
-    const struct where_record tested = {in->record, &decoded,
-                                        &page->schemas->key_marks,
-                                        &page->schemas->marks};
+    const struct where_record tested = {
+        in->record, &decoded, &page->schemas->key_marks, &page->schemas->marks};
     struct str line;
 
     if (!merge_see(&search->merge, in->partition, in->offset,

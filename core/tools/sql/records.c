@@ -421,7 +421,7 @@ static int records_of_consumers(struct records_cursor *cursor,
     }
     if (cursor->options->watch != NULL) {
         type_watch_see(cursor->options->watch, is_key, value,
-                          &cursor->decoded.schemas.marks);
+                       &cursor->decoded.schemas.marks);
     }
     records_bytes(cursor, context, value);
     return SQLITE_OK;

@@ -35,9 +35,9 @@ struct records_decoded_place {
     const char *topic;
     int64_t partition;
     int64_t offset;
-    bool is_key;     /* serializers do not change keys */
+    bool is_key;      /* serializers do not change keys */
     bool wants_times; /* as in struct json_marks */
-    bool is_fetched; /* the serializers have run already */
+    bool is_fetched;  /* the serializers have run already */
 };
 
 /* value: the stored key or value; it becomes that of consumers, which is valid

@@ -170,7 +170,8 @@ static struct term *select_records(struct rewrite *r, struct term *columns)
     (*last)->record = RECORDS_DECODED;
     (*last)->is_hidden = true;
     last = &(*last)->next;
-    (void)select_add(r, last, STR_LIT("decoded_key"), (struct type){.field = TYPE_WATCH_KEY});
+    (void)select_add(r, last, STR_LIT("decoded_key"),
+                     (struct type){.field = TYPE_WATCH_KEY});
     (*last)->record = RECORDS_DECODED_KEY;
     (*last)->is_hidden = true;
     last = &(*last)->next;

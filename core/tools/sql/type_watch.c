@@ -127,9 +127,12 @@ void type_watch_see(struct type_watch *watch, bool is_key, struct str value,
                                                : watch->tables_count > 1 &&
                                                      !field->has_other_type;
 
-        if (is_key == watch_is_of_key(field) && (needs_other ||
-            (field->misread == NULL && watch_may_misread(field, marks)))) {
-            watch_visit(field, field->path + (is_key ? strlen(TYPE_WATCH_KEY) : 0), &scan, marks);
+        if (is_key == watch_is_of_key(field) &&
+            (needs_other ||
+             (field->misread == NULL && watch_may_misread(field, marks)))) {
+            watch_visit(field,
+                        field->path + (is_key ? strlen(TYPE_WATCH_KEY) : 0),
+                        &scan, marks);
         }
     }
 }
@@ -162,17 +165,18 @@ static void watch_explain(const struct watched_field *field,
         (void)why_set(warning, ERR_INVALID,
                       "the decimal %s%s is compared as text, so 9.50 is "
                       "greater than 10.00 and differs from 9.5; put "
-                      "cast(... as real) around it", root, field->path);
+                      "cast(... as real) around it",
+                      root, field->path);
         return;
     }
     it = is_long ? "FIELD" : arena_str(&arena, field->expression).ptr;
-    (void)why_set(warning, ERR_INVALID,
-                  "%s%.80s is a %s, which is read here as %s; write %s in place "
-                  "of %s",
-                  root, field->path, type->name,
-                  type->part != NULL ? "the text of an object"
-                                     : "a bare number",
-                  field_type_remedy(type, field->use, it, &arena).ptr, it);
+    (void)why_set(
+        warning, ERR_INVALID,
+        "%s%.80s is a %s, which is read here as %s; write %s in place "
+        "of %s",
+        root, field->path, type->name,
+        type->part != NULL ? "the text of an object" : "a bare number",
+        field_type_remedy(type, field->use, it, &arena).ptr, it);
     arena_reset(&arena);
 }
 

@@ -142,9 +142,8 @@ static bool consume_take(void *arg, const struct receiver_record *in)
 {
     struct consume_job *job = arg;
     struct record decoded = schema_lookup_decode(&job->schemas, in->record);
-    const struct where_record tested = {in->record, &decoded,
-                                        &job->schemas.key_marks,
-                                        &job->schemas.marks};
+    const struct where_record tested = {
+        in->record, &decoded, &job->schemas.key_marks, &job->schemas.marks};
 
     if (job->schemas.err) {
         job->failed = true;

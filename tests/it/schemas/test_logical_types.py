@@ -357,7 +357,8 @@ def test_a_view_of_a_wrapper_does_not_widen(one):
           ["value.at"] = { exists = true } } } }""")
     one.run("apply", "--yes")
     assert [len(one.consume(f"{v}_path")) for v in ("outer", "inner")] == [0, 3]
-    for test, path in ("country=DE", "country.value"), ("at>5", "at.seconds"):
+    for test, path in [("country=DE", "country.value"), ("at>5", "at.seconds"),
+                       ("int32_n=0", "int32_n.value")]:
         out, said = one.run("consume", "proto", "--to", "end", "--where",
                             f"value.{test}")
         assert out == "" and f'write "value.{path}"' in said
