@@ -3,6 +3,7 @@
 
 #include "base/date.h"
 #include "base/must.h"
+#include "base/str.h"
 #include "base/why.h"
 
 #include <math.h>
