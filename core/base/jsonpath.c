@@ -100,30 +100,42 @@ struct jsonpath_walk {
 /* The path at one object or array. */
 struct jsonpath_place {
     struct str path;
-    struct jsonpath_step step; /* its first */
-    struct str behind;         /* that step */
-    int64_t index;             /* the item that the step names; -1: none */
+    /* Only if the first step has quotes or brackets, or is in an array. */
+    struct jsonpath_step step;
+    struct str behind; /* that step */
+    int64_t index;     /* the item that it names; -1: none */
+    char first;        /* of the names that can match; 0: any */
+    /* The members that have matched: the first, then a bit for each name. */
+    struct str first_rest;
+    uint64_t tried;
 };
 
-static struct jsonpath_place jsonpath_place_of(struct jsonpath_walk *walk,
-                                               struct str path, bool is_object)
+static void jsonpath_read_step(struct jsonpath_walk *walk,
+                               struct jsonpath_place *at, bool is_object)
 {
-    struct jsonpath_place at = {.path = path, .behind = path, .index = -1};
     bool is_sql = walk->search->is_sql;
+    struct jsonpath_step *step = &at->step;
 
-    at.step = jsonpath_take_as(&at.behind, is_sql);
+    at->first = '\0';
+    at->behind = at->path;
+    *step = jsonpath_take_as(&at->behind, is_sql);
     if (is_object) {
-        at.step.name = is_sql && at.step.is_bracketed ? STR_NULL : at.step.name;
-    } else if (is_sql && path.len > 1 && memcmp(path.ptr, "[#", 2) == 0) {
+        step->name = is_sql && step->is_bracketed ? STR_NULL : step->name;
+    } else if (is_sql && at->path.len > 1 &&
+               memcmp(at->path.ptr, "[#", 2) == 0) {
         walk->scan.failed = true; /* SQLite counts from the end */
-    } else if ((is_sql && !at.step.is_bracketed &&
-                (walk->is_exact || at.step.is_quoted)) ||
-               at.step.name.len == 0 || at.step.name.ptr[0] < '0' ||
-               !str_to_i64(at.step.name, &at.index)) {
-        at.index = -1;
+    } else if ((is_sql && !step->is_bracketed &&
+                (walk->is_exact || step->is_quoted)) ||
+               step->name.len == 0 || step->name.ptr[0] < '0' ||
+               !str_to_i64(step->name, &at->index)) {
+        at->index = -1;
         walk->search->saw_misfit = true;
     }
-    return at;
+}
+
+static bool jsonpath_is_one_step(struct str name)
+{
+    return jsonpath_take_until(&name, '.', '[').len > 0 && name.len == 0;
 }
 
 /* Returns the rest of the path behind a member's name; null: it has another. */
@@ -136,19 +148,19 @@ static struct str jsonpath_behind_name(struct jsonpath_walk *walk,
     if (name.len == 0 || name.len > at->path.len) {
         return STR_NULL;
     }
-    if (str_eq(name, at->step.name)) {
+    if (at->first == '\0' && str_eq(name, at->step.name)) {
         return at->behind;
     }
-    if (at->step.is_quoted || name.ptr[0] != at->path.ptr[0] ||
+    rest = str_sub(at->path.ptr + name.len, at->path.len - name.len);
+    if (at->step.is_quoted || !jsonpath_end_step(&rest) ||
         memcmp(name.ptr, at->path.ptr, name.len) != 0) {
         return STR_NULL;
     }
-    rest = str_sub(at->path.ptr + name.len, at->path.len - name.len);
-    if (!jsonpath_end_step(&rest)) {
+    if (walk->is_exact && !jsonpath_is_one_step(name)) {
+        walk->search->saw_dot = true;
         return STR_NULL;
     }
-    walk->search->saw_dot |= walk->is_exact;
-    return walk->is_exact ? STR_NULL : rest;
+    return rest;
 }
 
 static struct str jsonpath_behind_escaped(struct jsonpath_walk *walk,
@@ -165,6 +177,24 @@ static struct str jsonpath_behind_escaped(struct jsonpath_walk *walk,
                                 str_sub(plain, jsonscan_unescape(name, plain)));
 }
 
+/* The same for the current member of an object or array. */
+static inline struct str jsonpath_behind(struct jsonpath_walk *walk,
+                                         const struct jsonpath_place *at,
+                                         const struct jsonscan_level *level,
+                                         const struct jsonscan_value *name)
+{
+    if (!level->is_object) {
+        return at->index == (int64_t)level->count - 1 ? at->behind : STR_NULL;
+    }
+    if (name->is_escaped) {
+        return jsonpath_behind_escaped(walk, at, name->text);
+    }
+    /* An empty name has its closing quote there. */
+    return at->first == name->text.ptr[0] || at->first == '\0'
+               ? jsonpath_behind_name(walk, at, name->text)
+               : STR_NULL;
+}
+
 /* Each name that the path can begin with has its own bit, up to 64 of them. */
 static uint64_t jsonpath_bit_of(struct str path, struct str rest)
 {
@@ -176,33 +206,47 @@ static uint64_t jsonpath_bit_of(struct str path, struct str rest)
     return UINT64_C(1) << MIN(signs, 63U);
 }
 
-struct jsonpath_result {
-    struct jsonscan_value value;
-    const char *parent;
-};
-
-static struct jsonpath_result jsonpath_read_end(struct jsonpath_walk *walk,
-                                                struct str path,
-                                                const char *parent)
+/* Notes a matching member. False: an earlier one had the same name. */
+static bool jsonpath_is_new(struct jsonpath_walk *walk,
+                            struct jsonpath_place *at, struct str rest)
 {
-    struct jsonpath_result found = {.parent = parent};
+    uint64_t bit;
+    bool is_new;
 
-    if (!jsonscan_read(&walk->scan, &found.value) || path.len > 0) {
-        walk->search->saw_misfit |= found.value.kind != JSONSCAN_NULL;
-        found.value = (struct jsonscan_value){0};
+    if (str_is_null(at->first_rest)) {
+        at->first_rest = rest;
+        return true;
     }
-    return found;
+    bit = jsonpath_bit_of(at->path, rest);
+    is_new =
+        (bit & (at->tried | jsonpath_bit_of(at->path, at->first_rest))) == 0;
+    at->tried |= bit;
+    walk->search->saw_repeat |= !is_new;
+    return is_new;
 }
 
-/* Reads the next value, and returns its part at the path. */
+/* Reads the next value, which is at the end of the path, or has no members. */
+static bool jsonpath_read_end(struct jsonpath_walk *walk, struct str path,
+                              const char *parent)
+{
+    struct jsonscan_value value;
+
+    if (!jsonscan_read(&walk->scan, &value) || path.len > 0) {
+        walk->search->saw_misfit |= value.kind != JSONSCAN_NULL;
+        return false;
+    }
+    walk->search->value = value;
+    walk->search->parent = parent;
+    return true;
+}
+
+/* Reads the next value. If it has the path, notes that part as the result. */
 // NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
-static struct jsonpath_result
-jsonpath_visit(struct jsonpath_walk *walk, struct str path, const char *parent)
+static bool jsonpath_visit(struct jsonpath_walk *walk, struct str path,
+                           const char *parent)
 {
     struct jsonscan *scan = &walk->scan;
-    struct jsonpath_result found = {0};
     size_t best = SIZE_MAX; /* the bytes of the path behind the found member */
-    uint64_t tried = 0;
     struct jsonscan_level level;
     struct jsonpath_place at;
     struct jsonscan_value it;
@@ -211,33 +255,27 @@ jsonpath_visit(struct jsonpath_walk *walk, struct str path, const char *parent)
         return jsonpath_read_end(walk, path, parent);
     }
     parent = scan->at - 1;
-    at = jsonpath_place_of(walk, path, level.is_object);
+    at = (struct jsonpath_place){
+        .path = path, .index = -1, .first = path.ptr[0]};
+    if (!level.is_object || at.first == '"' || at.first == '\'' ||
+        at.first == '[') {
+        jsonpath_read_step(walk, &at, level.is_object);
+    }
     while (jsonscan_member(scan, &level, &it)) {
-        struct str rest =
-            !level.is_object
-                ? (at.index == (int64_t)level.count - 1 ? at.behind : STR_NULL)
-            : it.is_escaped ? jsonpath_behind_escaped(walk, &at, it.text)
-                            : jsonpath_behind_name(walk, &at, it.text);
-        uint64_t bit = str_is_null(rest) ? 0 : jsonpath_bit_of(path, rest);
-        bool is_new = (bit & ~tried) != 0;
-        struct jsonpath_result part;
+        struct str rest = jsonpath_behind(walk, &at, &level, &it);
 
-        walk->search->saw_repeat |= (bit & tried) != 0;
-        tried |= bit;
-        if (!is_new || rest.len > best) {
+        if (str_is_null(rest) || !jsonpath_is_new(walk, &at, rest) ||
+            rest.len > best) {
             (void)jsonscan_read(scan, &it);
-            continue;
-        }
-        part = jsonpath_visit(walk, rest, parent);
-        if (!str_is_null(part.value.text)) {
-            found = part;
+        } else if (rest.len == 0 ? jsonpath_read_end(walk, rest, parent)
+                                 : jsonpath_visit(walk, rest, parent)) {
             best = rest.len;
-        }
-        if (walk->search->is_checked && scan->depth == 1 && best == 0) {
-            break;
+            if (best == 0 && walk->search->is_checked && scan->depth == 1) {
+                break;
+            }
         }
     }
-    return found;
+    return best != SIZE_MAX;
 }
 
 static void jsonpath_search_as(struct jsonpath_search *search, struct str json,
@@ -247,10 +285,9 @@ static void jsonpath_search_as(struct jsonpath_search *search, struct str json,
         .scan = {.at = json.ptr, .end = json.ptr + json.len},
         .search = search,
         .is_exact = is_exact};
-    struct jsonpath_result found = jsonpath_visit(&walk, path, NULL);
 
-    search->value = found.value;
-    search->parent = found.parent;
+    search->value = (struct jsonscan_value){0};
+    (void)jsonpath_visit(&walk, path, NULL);
     search->failed =
         walk.scan.failed || (!search->is_checked && !jsonscan_ends(&walk.scan));
 }
@@ -258,8 +295,10 @@ static void jsonpath_search_as(struct jsonpath_search *search, struct str json,
 void jsonpath_search(struct jsonpath_search *search, struct str json,
                      struct str path)
 {
-    jsonpath_search_as(search, json, jsonpath_steps(path),
-                       search->is_exact || jsonpath_has_root(path));
+    bool has_root = jsonpath_has_root(path);
+
+    jsonpath_search_as(search, json, has_root ? jsonpath_steps(path) : path,
+                       search->is_exact || has_root);
 }
 
 /* --- the reading of plugins and views --- */
