@@ -33,12 +33,16 @@ static OSSL_LIB_CTX *digest_fall_back(void)
 
 static const char *digest_name(enum digest_kind kind)
 {
-    return kind == DIGEST_SHA256 ? "SHA256" : "SHA512";
+    static const char *const names[] = {"SHA256", "SHA512", "MD5"};
+
+    return names[kind];
 }
 
 size_t digest_bytes(enum digest_kind kind)
 {
-    return kind == DIGEST_SHA256 ? DIGEST_SHA256_BYTES : 64;
+    static const size_t bytes[] = {DIGEST_SHA256_BYTES, 64, 16};
+
+    return bytes[kind];
 }
 
 static bool digest_try_hash(OSSL_LIB_CTX *context, enum digest_kind kind,

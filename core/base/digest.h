@@ -17,7 +17,11 @@ bool digest_eq(const uint8_t a[DIGEST_SHA256_BYTES],
 bool digest_eq_bytes(const void *a, const void *b, size_t bytes);
 
 /* The functions below write digest_bytes() bytes to out. */
-enum digest_kind { DIGEST_SHA256, DIGEST_SHA512 };
+enum digest_kind {
+    DIGEST_SHA256,
+    DIGEST_SHA512,
+    DIGEST_MD5, /* broken: only for names that other programs compute */
+};
 
 size_t digest_bytes(enum digest_kind kind);
 void digest_hash(enum digest_kind kind, struct str text, uint8_t *out);

@@ -27,3 +27,22 @@ void record_edit_add_header(struct record *record, const char *name,
     record->headers = writer_output(&out);
     record->headers_count++;
 }
+
+struct record record_edit_of(const struct batch_record *record,
+                             struct arena *arena)
+{
+    struct record out = {.key = record->key,
+                         .value = record->value,
+                         .headers_count = record->headers_count,
+                         .headers = record->headers_encoded};
+    struct writer list;
+
+    if (record->headers != NULL) {
+        writer_init(&list, arena, RECORD_EDIT_LENGTHS_BYTES);
+        for (int32_t i = 0; i < record->headers_count; i++) {
+            record_edit_write_header(&list, &record->headers[i]);
+        }
+        out.headers = writer_output(&list);
+    }
+    return out;
+}

@@ -53,7 +53,7 @@ end
 ---@return string? text # nil: the record has no key
 ---@return string? reason # why the value cannot be read
 ---@return grouping.Name? name # nil: the text is the name
----@return string? bytes # of a key that was decoded
+---@return string? bytes # of a key that was decoded, unless they need a header
 function grouping.key_of(record, path)
   if path then
     local value, reason = record:json(path, EXACT)
@@ -63,12 +63,13 @@ function grouping.key_of(record, path)
   end
   local key = record.key
   if not key then return nil end
-  local first = byte(key)
-  if first ~= 0 and first ~= 123 then return key end -- neither an id nor "{"
-  if first == 0 and tm.schema.of(key, true) then
+  local first, schema = byte(key), tm.schema.of(key, true)
+  if schema then
     local text = text_of(record:key_json("", EXACT)) or key
-    return text, nil, name_of(key, text), key
+    local has_prefix = first == 0 and #key >= 5 and unpack(">i4", key, 2) == schema.id
+    return text, nil, name_of(key, text), has_prefix and key or nil
   end
+  if first ~= 0 and first ~= 123 then return key end -- neither an id nor "{"
   return key, nil, name_of(key, key)
 end
 

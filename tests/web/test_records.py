@@ -121,6 +121,22 @@ def test_avro_is_shown_and_filtered_as_json(broker, raw, console):
     assert downloaded(page, "Download the value") == framed(known, b"\6Ada")
 
 
+def test_a_header_names_the_schema_of_bytes_like_a_prefix(broker, raw, console):
+    topic = unique("avro")
+    answer = calls.ask(broker.data() / "admin.sock", {
+        "verb": "registry.request", "method": "POST",
+        "target": f"/subjects/{topic}/versions",
+        "body": json.dumps(body(record(a="int", b="int", who="string")))})
+    guid = bytes.fromhex(json.loads(answer[0]["body"])["guid"].replace("-", ""))
+    calls.create(raw, topic)
+    calls.append(raw, topic, batch(
+        [b"\0\0\6Ada"], headers=[[("__value_schema_id", b"\1" + guid)]]))
+    page = console(broker, route("topics", topic, "records"))
+    page.locator("tr.record").click()
+    expect(page.get_by_role("dialog")).to_contain_text('"who": "Ada"')
+    expect(page.get_by_role("dialog")).not_to_contain_text("schema id")
+
+
 @pytest.mark.slow
 def test_a_hidden_tab_pauses_and_the_gap_is_counted(broker, raw, console):
     topic = unique("records")

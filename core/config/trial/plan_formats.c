@@ -103,12 +103,19 @@ static bool formats_accepts(const struct target_format *format, int32_t id)
              schema->type == format->newest->type));
 }
 
-void plan_formats_count(struct target_format *format, struct str value)
+void plan_formats_count(struct target_format *format,
+                        const struct record *record)
 {
-    if (format->needs_id && !str_is_null(value)) {
+    if (format->needs_id && !str_is_null(record->value)) {
+        const struct decoder decoder = {.registry = format->registry};
+        struct arena arena = {0};
+        struct str value =
+            decoder_identify(&decoder, record, SCHEMA_VALUE, &arena).bytes;
+
         format->values++;
         format->misfits += !registry_has_prefix(value) ||
                            !formats_accepts(format, registry_id(value));
+        arena_reset(&arena);
     }
 }
 

@@ -20,7 +20,8 @@ struct target_format {
 struct target_format plan_formats_of(const struct plan_look *look,
                                      struct str topic, struct arena *arena);
 /* Counts a value that the trial would write. */
-void plan_formats_count(struct target_format *format, struct str value);
+void plan_formats_count(struct target_format *format,
+                        const struct record *record);
 /* Warns of misfits. Without any value, it judges by the script's text. */
 void plan_formats_warn(const struct target_format *format,
                        struct plan_item *item, struct arena *arena);

@@ -184,11 +184,13 @@ static void leaks_add_record(struct leaks *leaks,
 {
     struct decoder decoder = {.registry = leaks->feed->look->registry};
     struct leaks_place at = {target, LEAKS_VALUE, STR_LIT(""), STR_LIT("")};
-    struct str value = decoder_read(&decoder, record->value, &leaks->scratch);
+    struct str value =
+        decoder_read(&decoder, record, SCHEMA_VALUE, &leaks->scratch);
     struct record_header header;
     struct reader headers;
 
-    leaks->value = record->value;
+    leaks->value =
+        decoder_identify(&decoder, record, SCHEMA_VALUE, &leaks->scratch).bytes;
     if (value.len > 0) {
         struct jsonscan scan = {.at = value.ptr, .end = value.ptr + value.len};
         struct jsonscan check = scan;
@@ -230,18 +232,13 @@ void leaks_take_input(struct leaks *leaks, const struct record *record)
 }
 
 void leaks_take_output(struct leaks *leaks, struct str target,
-                       const struct batch_record *record)
+                       const struct record *record)
 {
     const struct dataflow_node *node =
         dataflow_find(&leaks->after->flow, target);
 
     if (node != NULL && leaks->room > 0 && map_count(&leaks->secrets) > 0) {
-        leaks_add_record(
-            leaks, node,
-            &(struct record){.key = record->key,
-                             .value = record->value,
-                             .headers = record->headers_encoded,
-                             .headers_count = record->headers_count});
+        leaks_add_record(leaks, node, record);
     }
 }
 

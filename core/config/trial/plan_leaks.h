@@ -30,7 +30,7 @@ struct leaks {
 void leaks_begin_input(struct leaks *leaks, struct str name);
 void leaks_take_input(struct leaks *leaks, const struct record *record);
 void leaks_take_output(struct leaks *leaks, struct str target,
-                       const struct batch_record *record);
+                       const struct record *record);
 void leaks_warn(struct leaks *leaks, const struct look_plugin *plugin,
                 struct plan_item *item, struct arena *arena);
 void leaks_fini(struct leaks *leaks);

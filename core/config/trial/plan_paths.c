@@ -225,17 +225,18 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
     record_iter_init(&iter, header, payload);
     while (paths->count + paths->masks->rules.count > 0 &&
            record_iter_next(&iter, &record)) {
-        const struct registry_schema *schema =
-            decoder_find(decoder, record.value);
-        bool is_binary = schema != NULL && schema->type != REGISTRY_JSON;
-        struct json_marks marks = {0};
         struct arena arena = {0};
+        struct decoder_found found =
+            decoder_identify(decoder, &record, SCHEMA_VALUE, &arena);
+        bool is_binary =
+            found.schema != NULL && found.schema->type != REGISTRY_JSON;
+        struct json_marks marks = {0};
         size_t kept = 0;
         struct why why;
 
-        paths_find_in_schema(paths, decoder, record.value);
+        paths_find_in_schema(paths, decoder, found.bytes);
         if (is_binary) { /* a value that does not fit keeps its bytes */
-            (void)!decoder_json_marked(schema, record.value, &arena,
+            (void)!decoder_json_marked(found.schema, found.bytes, &arena,
                                        &record.value, &marks, &why);
         }
         for (size_t i = 0; i < paths->count; i++) {

@@ -209,12 +209,17 @@ static bool probe_count(struct probe *probe,
         side->has_match |= (result->notes.found_lookups & 1U << i) != 0;
     }
     for (int32_t i = 0; i < result->emits_count; i++) {
+        const struct batch_record *emit = &result->emits[i].record;
+        const struct record record = {.key = emit->key,
+                                      .value = emit->value,
+                                      .headers = emit->headers_encoded,
+                                      .headers_count = emit->headers_count};
+
         probe->out->emitted[result->emits[i].target]++;
-        plan_formats_count(&probe->formats[result->emits[i].target],
-                           result->emits[i].record.value);
+        plan_formats_count(&probe->formats[result->emits[i].target], &record);
         leaks_take_output(&probe->leaks,
                           probe->pipeline->targets[result->emits[i].target],
-                          &result->emits[i].record);
+                          &record);
     }
     while (store_take_change(probe->state, &change)) {
         /* This frees the deleted keys. */
@@ -294,7 +299,7 @@ static bool probe_take_copy(struct look_feed *feed,
     struct probe *probe = container_of(feed, struct probe, feed);
 
     for (int32_t i = 0; i < probe->pipeline->targets_count; i++) {
-        plan_formats_count(&probe->formats[i], input->record->value);
+        plan_formats_count(&probe->formats[i], input->record);
     }
     return true;
 }
@@ -342,7 +347,8 @@ static bool probe_take_row(struct look_feed *feed,
         lookup_table_load(
             probe->loading,
             &(struct lookup_row){input->record->key, input->record->value,
-                                 input->partition, input->timestamp_ms});
+                                 input->partition, input->timestamp_ms,
+                                 input->record->headers});
     }
     return lookup_table_bytes(probe->loading) <=
            (size_t)(PROBE_LOOKUPS_BYTES / probe->pipeline->lookups_count);

@@ -1,8 +1,11 @@
-/* registry_core.c - five sorted lists. Two of them are indexes, which share the
- * items of the list before them. */
+/* registry_core.c - sorted lists. Three of them are indexes, which share the
+ * items of a list before them. */
 #include "metadata/model/registry_core.h"
 
+#include "base/bytes.h"
+#include "base/digest.h"
 #include "base/fingerprint.h"
+#include "base/jsontree.h"
 #include "base/mem.h"
 #include "wire/commands.h"
 
@@ -49,6 +52,15 @@ static int compare_fingerprints(const void *item, const void *key)
     return order != 0 ? order : compare_ids(a, b);
 }
 
+static int compare_hashes(const void *item, const void *key)
+{
+    const struct registry_schema *a = item;
+    const struct registry_schema *b = key;
+    int order = memcmp(a->hash, b->hash, sizeof(a->hash));
+
+    return order != 0 ? order : compare_ids(a, b);
+}
+
 static int compare_versions(const void *item, const void *key)
 {
     const struct registry_version *a = item;
@@ -89,11 +101,16 @@ static int compare_conflicts(const void *item, const void *key)
 static sorted_list_cmp *const orders[REGISTRY_LISTS] = {
     [REGISTRY_SCHEMAS] = compare_ids,
     [REGISTRY_FINGERPRINTS] = compare_fingerprints,
+    [REGISTRY_HASHES] = compare_hashes,
     [REGISTRY_VERSIONS] = compare_versions,
     [REGISTRY_USES] = compare_uses,
     [REGISTRY_SUBJECTS] = compare_subjects,
     [REGISTRY_CONFLICTS] = compare_conflicts,
 };
+
+/* The number of indexes behind a list. */
+static const int indexes[REGISTRY_LISTS] = {
+    [REGISTRY_SCHEMAS] = 2, [REGISTRY_VERSIONS] = 1};
 
 /* --- reading --- */
 
@@ -181,6 +198,65 @@ registry_find_schema(const struct registry *registry, int32_t id)
     return schema == NULL || str_is_null(schema->text) ? NULL : schema;
 }
 
+/* Whether the hexadecimal fingerprint begins with these bytes. */
+static bool fingerprint_begins(struct str fingerprint, struct str bytes)
+{
+    static const char digits[] = "0123456789abcdef";
+    bool is_same = fingerprint.len >= 2 * bytes.len;
+
+    for (size_t i = 0; is_same && i < bytes.len; i++) {
+        uint8_t byte = (uint8_t)bytes.ptr[i];
+
+        is_same = fingerprint.ptr[2 * i] == digits[byte >> 4] &&
+                  fingerprint.ptr[2 * i + 1] == digits[byte & 15];
+    }
+    return is_same;
+}
+
+const struct registry_schema *
+registry_find_guid(const struct registry *registry, struct str guid)
+{
+    enum { ID_AT = REGISTRY_GUID_BYTES - sizeof(int32_t) };
+    struct registry_schema key = {0};
+    const struct registry_schema *schema;
+
+    if (guid.len != sizeof(key.hash)) {
+        return NULL;
+    }
+    memcpy(key.hash, guid.ptr, guid.len);
+    schema = registry_find_schema(registry, bytes_get_i32(key.hash + ID_AT));
+    if (schema != NULL &&
+        fingerprint_begins(schema->fingerprint, str_sub(guid.ptr, ID_AT))) {
+        return schema;
+    }
+    schema = registry_at(registry, REGISTRY_HASHES,
+                         registry_seek(registry, REGISTRY_HASHES, &key));
+    return schema != NULL && !str_is_null(schema->text) &&
+                   memcmp(schema->hash, key.hash, guid.len) == 0
+               ? schema
+               : NULL;
+}
+
+void registry_hash(struct str text, const struct jsontree *references,
+                   uint8_t out[REGISTRY_GUID_BYTES])
+{
+    struct arena arena = {0};
+    struct writer all;
+
+    writer_init(&all, &arena, text.len);
+    writer_raw(&all, text.ptr, text.len);
+    for (const struct jsontree *at = references->first; at; at = at->next) {
+        struct str name = jsontree_member(at, "name")->text;
+        struct str subject = jsontree_member(at, "subject")->text;
+
+        writer_raw(&all, name.ptr, name.len);
+        writer_raw(&all, subject.ptr, subject.len);
+        writer_i32(&all, (int32_t)jsontree_number(at, "version"));
+    }
+    digest_hash(DIGEST_MD5, writer_output(&all), out);
+    arena_reset(&arena);
+}
+
 uint64_t registry_mirror_key(struct str mirror)
 {
     uint64_t key = 0;
@@ -225,19 +301,17 @@ struct registry *registry_draft(const struct registry *from)
     return draft;
 }
 
-/* Removes the item with this key from a list, and from the list's index. */
+/* Removes the item with this key from a list, and from the list's indexes. */
 static void draft_remove(struct registry *draft, enum registry_list list,
                          const void *key)
 {
     const void *item = registry_find(draft, list, key);
 
-    if (item != NULL && list < REGISTRY_SUBJECTS) {
-        sorted_list_remove(&draft->lists[list + 1],
-                           registry_seek(draft, list + 1, item));
-    }
-    if (item != NULL) {
-        sorted_list_remove(&draft->lists[list],
-                           registry_seek(draft, list, item));
+    for (int i = indexes[list]; item != NULL && i >= 0; i--) {
+        enum registry_list from = list + (enum registry_list)i;
+
+        sorted_list_remove(&draft->lists[from],
+                           registry_seek(draft, from, item));
     }
 }
 
@@ -262,10 +336,12 @@ static void draft_insert(struct registry *draft, enum registry_list list,
     draft_remove(draft, list, item);
     sorted_list_insert(&draft->lists[list], registry_seek(draft, list, item),
                        item, hash);
-    if (list < REGISTRY_SUBJECTS) {
+    for (int i = 1; i <= indexes[list]; i++) {
+        enum registry_list to = list + (enum registry_list)i;
+
         sorted_list_item_ref(item);
-        sorted_list_insert(&draft->lists[list + 1],
-                           registry_seek(draft, list + 1, item), item, hash);
+        sorted_list_insert(&draft->lists[to], registry_seek(draft, to, item),
+                           item, hash);
     }
 }
 
@@ -277,6 +353,20 @@ static int64_t schema_bytes(const struct registry_schema *schema)
                            schema->references.len + schema->form.len);
 }
 
+static void schema_set_hash(struct registry_schema *schema)
+{
+    struct jsontree *references = &(struct jsontree){0};
+    struct arena arena = {0};
+
+    memset(schema->hash, 0, sizeof(schema->hash));
+    if (schema->text.len > 0 &&
+        (schema->references.len == 0 ||
+         !jsontree_parse(schema->references, &arena, &references, NULL))) {
+        registry_hash(schema->text, references, schema->hash);
+    }
+    arena_reset(&arena);
+}
+
 void registry_put_schema(struct registry *draft,
                          const struct registry_schema *schema)
 {
@@ -285,6 +375,7 @@ void registry_put_schema(struct registry *draft,
     struct item_copy copy = {.end = (char *)(item + 1)};
 
     *item = *schema;
+    schema_set_hash(item);
     fingerprint_int(&copy.hash, item->id);
     fingerprint_int(&copy.hash, item->type);
     copy_text(&copy, &item->fingerprint);
@@ -355,7 +446,7 @@ static enum err change_schema(struct registry *draft,
     const struct registry_schema schema = {
         row->id,          (enum registry_type)row->type,
         row->fingerprint, row->text,
-        row->references,  row->form};
+        row->references,  .form = row->form};
     const struct registry_schema *old =
         registry_find(draft, REGISTRY_SCHEMAS, &schema);
 

@@ -12,12 +12,14 @@
 #include "metadata/model/sorted_list_core.h"
 
 struct command_change_registry;
+struct jsontree;
 
 enum {
     REGISTRY_LEVEL = 9,                  /* the feature level that it needs */
     REGISTRY_SCHEMA_BYTES_MAX = 1 << 20, /* a text with its references */
     REGISTRY_VERSIONS_MAX = 20000,       /* also of subjects */
     REGISTRY_BYTES_MAX = 64 << 20,
+    REGISTRY_GUID_BYTES = 16,
 };
 
 /* The subject whose level and mode are the defaults. It has no versions. */
@@ -38,6 +40,7 @@ struct registry_schema {
     /* The schema with all its references: the JSON of one Avro schema, a
      * FileDescriptorSet that ends with this file, or one JSON Schema. */
     struct str form;
+    uint8_t hash[REGISTRY_GUID_BYTES]; /* registry_put_schema() sets it */
 };
 
 struct registry_version {
@@ -66,6 +69,7 @@ struct registry_conflict {
 enum registry_list {
     REGISTRY_SCHEMAS,      /* schemas: id */
     REGISTRY_FINGERPRINTS, /* the same schemas: fingerprint, id */
+    REGISTRY_HASHES,       /* the same schemas: hash, id */
     REGISTRY_VERSIONS,     /* versions: subject, version */
     REGISTRY_USES,         /* the same versions: schema_id, subject, version */
     REGISTRY_SUBJECTS,     /* subjects: name */
@@ -124,6 +128,17 @@ const void *registry_find(const struct registry *registry,
 /* NULL: the id is unknown, or its schema was deleted permanently. */
 const struct registry_schema *
 registry_find_schema(const struct registry *registry, int32_t id);
+
+/* A record's header names a schema by one of two guids. The registry's answers
+ * give the first 12 bytes of its fingerprint and then its id, because neither
+ * ever changes. A client that gets no guid computes registry_hash().
+ * NULL: as for registry_find_schema(). Of equal hashes, the lowest id wins. */
+const struct registry_schema *
+registry_find_guid(const struct registry *registry, struct str guid);
+/* The guid of Confluent's registry and Java client: the MD5 of the text, and of
+ * the name, subject and version of each item of the array `references`. */
+void registry_hash(struct str text, const struct jsontree *references,
+                   uint8_t out[REGISTRY_GUID_BYTES]);
 
 /* Stands for a mirror's name where a text would need an owner. Never 0. */
 uint64_t registry_mirror_key(struct str mirror);

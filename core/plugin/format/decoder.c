@@ -2,7 +2,6 @@
 #include "plugin/format/decoder.h"
 
 #include "base/jsonscan.h"
-#include "base/registry.h"
 #include "base/text.h"
 #include "plugin/format/avro_json_core.h"
 #include "plugin/format/protobuf_json_core.h"
@@ -63,6 +62,74 @@ const struct registry_schema *decoder_find(const struct decoder *decoder,
                                          registry_id(bytes))
                ? NULL
                : registry_find_schema(known.registry, registry_id(bytes));
+}
+
+/* Takes the id or guid off a header. Returns its schema, or NULL. */
+static const struct registry_schema *
+decoder_take_name(const struct decoder *decoder, struct str *header)
+{
+    struct decoder_need need = {0};
+    struct str first;
+
+    if (registry_has_prefix(*header)) {
+        first = *header;
+        *header = registry_payload(first);
+        return registry_find_schema(decoder_resolve(decoder, first).registry,
+                                    registry_id(first));
+    }
+    if (!format_bytes(header, 1, &first) || first.ptr[0] != 1 ||
+        !format_bytes(header, REGISTRY_GUID_BYTES, &need.guid)) {
+        return NULL;
+    }
+    return registry_find_guid(
+        decoder->look_up == NULL
+            ? decoder->registry
+            : decoder->look_up(decoder->arg, need).registry,
+        need.guid);
+}
+
+/* Puts the header before the payload, as a prefix. */
+static struct decoder_found decoder_frame(const struct decoder *decoder,
+                                          struct str header, struct str payload,
+                                          struct arena *arena)
+{
+    const struct registry_schema *schema = decoder_take_name(decoder, &header);
+    struct decoder_found found = {.payload = payload};
+    struct str indexes = STR_LIT("");
+    struct writer out;
+
+    if (schema != NULL && schema->type == REGISTRY_PROTOBUF) {
+        indexes = protobuf_find_indexes(header);
+    }
+    found.added_bytes = REGISTRY_PREFIX_BYTES + indexes.len;
+    writer_init(&out, arena, found.added_bytes + payload.len);
+    writer_u8(&out, 0);
+    writer_i32(&out, schema == NULL || str_is_null(indexes) ? 0 : schema->id);
+    writer_raw(&out, indexes.ptr, indexes.len);
+    writer_raw(&out, payload.ptr, payload.len);
+    found.bytes = writer_output(&out);
+    found.schema = decoder_find(decoder, found.bytes);
+    return found;
+}
+
+struct decoder_found decoder_identify(const struct decoder *decoder,
+                                      const struct record *record,
+                                      enum schema_part part,
+                                      struct arena *arena)
+{
+    struct str bytes = schema_part_of(record, part);
+    struct str header = str_is_null(bytes) || !schema_header_is_possible(record)
+                            ? STR_NULL
+                            : schema_header_find(record, part).value;
+
+    if (!str_is_null(header)) {
+        return decoder_frame(decoder, header, bytes, arena);
+    }
+    return (struct decoder_found){.schema = registry_has_prefix(bytes)
+                                                ? decoder_find(decoder, bytes)
+                                                : NULL,
+                                  .bytes = bytes,
+                                  .payload = registry_payload(bytes)};
 }
 
 /* For Avro and Protobuf. out: NULL only checks the bytes. */
@@ -245,15 +312,16 @@ bool decoder_have_rival_types(const struct decoder *decoder, struct str a,
             decoder_offers_type(decoder_find(decoder, b), of_a));
 }
 
-struct str decoder_read(const struct decoder *decoder, struct str bytes,
+struct str decoder_read(const struct decoder *decoder,
+                        const struct record *record, enum schema_part part,
                         struct arena *arena)
 {
-    const struct registry_schema *schema = decoder_find(decoder, bytes);
+    struct decoder_found found = decoder_identify(decoder, record, part, arena);
     struct str json = STR_NULL;
     struct why why;
 
-    return schema == NULL || schema->type == REGISTRY_JSON ||
-                   decoder_json(schema, bytes, arena, &json, &why)
-               ? bytes
+    return found.schema == NULL || found.schema->type == REGISTRY_JSON ||
+                   decoder_json(found.schema, found.bytes, arena, &json, &why)
+               ? schema_part_of(record, part)
                : json;
 }

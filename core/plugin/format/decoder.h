@@ -1,19 +1,23 @@
 /* decoder.h - checks a key or value, and turns it into JSON, by the schema id
- * in its prefix. Any thread. */
+ * in its prefix. decoder_identify() also reads the record's headers, and gives
+ * bytes with a prefix in either case. Any thread. */
 #ifndef FORMAT_DECODER_H
 #define FORMAT_DECODER_H
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/registry.h"
+#include "plugin/format/schema_header_core.h"
 
 struct json_marks;
 struct json_origins;
 struct registry;
 struct registry_schema;
 
-/* The part of the registry that a caller needs: an id, or a subject. */
+/* The part of the registry that a caller needs: an id, a guid or a subject. */
 struct decoder_need {
     int32_t id;
+    struct str guid;
     bool with_versions; /* of all subjects that have the id */
     struct str subject;
     bool must_be_current;
@@ -47,6 +51,34 @@ const struct registry *decoder_resolve_subject(const struct decoder *decoder,
  * is in conflict with the mirror's source, or decoding is off. */
 const struct registry_schema *decoder_find(const struct decoder *decoder,
                                            struct str bytes);
+
+/* A key or value, and its schema. */
+struct decoder_found {
+    const struct registry_schema *schema; /* as for decoder_find() */
+    /* For the functions below. A header has become a prefix, with the id 0 if
+     * the header is malformed or its guid is unknown. */
+    struct str bytes;
+    size_t added_bytes; /* that prefix, and Protobuf's indexes; 0: no header */
+    struct str
+        payload; /* the record's own bytes, behind a prefix that counts */
+};
+
+/* False: decoder_identify() would find no schema. For hot paths. */
+static inline bool decoder_may_identify(const struct record *record,
+                                        enum schema_part part)
+{
+    struct str bytes = schema_part_of(record, part);
+
+    return registry_has_prefix(bytes) ||
+           (!str_is_null(bytes) && schema_header_is_possible(record));
+}
+
+/* The schema of a record's key or value. A header goes before a prefix, as in
+ * Confluent's deserializers. Only a header takes memory from the arena. */
+struct decoder_found decoder_identify(const struct decoder *decoder,
+                                      const struct record *record,
+                                      enum schema_part part,
+                                      struct arena *arena);
 
 /* Checks that the bytes fit the schema of their id. For a JSON Schema, any JSON
  * fits. Errors: ERR_INVALID. */
@@ -84,9 +116,10 @@ MUST_USE enum err decoder_json_opaque(const struct registry_schema *schema,
                                       struct arena *arena, struct str *out,
                                       struct why *why);
 
-/* Returns the JSON of an Avro or Protobuf value with a known id, in the arena.
- * Returns all other bytes as they are. */
-struct str decoder_read(const struct decoder *decoder, struct str bytes,
+/* Returns the JSON of a key or value in Avro or Protobuf of a known schema, in
+ * the arena. Returns all other bytes as they are. */
+struct str decoder_read(const struct decoder *decoder,
+                        const struct record *record, enum schema_part part,
                         struct arena *arena);
 
 #endif

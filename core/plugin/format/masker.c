@@ -102,6 +102,12 @@ static enum err masker_check(const struct masker_job *job,
         return why_set(why, ERR_NOT_FOUND, "it does not fit schema id %d",
                        schema->id);
     }
+    if (out->avro == NULL &&
+        out->message.entry.bytes.len > job->value.len - job->added_bytes) {
+        return why_set(why, ERR_NOT_FOUND,
+                       "its header names no message of schema id %d",
+                       schema->id);
+    }
     if (out->avro == NULL && masker_is_ambiguous(out->message.type)) {
         return why_set(why, ERR_NOT_FOUND,
                        "clients number the messages beside a map differently: "
@@ -275,6 +281,7 @@ enum err masker_run(struct masker *masker, const struct masker_job *job,
         return why_set(why, ERR_INVALID, "%s", mask.fault);
     }
     *out = mask.is_changed ? writer_output(&mask.out) : job->value;
+    *out = str_sub(out->ptr + job->added_bytes, out->len - job->added_bytes);
     return ERR_NONE;
 }
 

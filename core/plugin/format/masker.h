@@ -19,6 +19,7 @@ struct masker {
 struct masker_job {
     const struct decoder *decoder;
     struct str value;
+    size_t added_bytes; /* see decoder_found; the result lacks them */
     const struct mask_rule *rules;
     size_t count;
     size_t bytes_max;     /* of the result */

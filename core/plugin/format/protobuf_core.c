@@ -594,6 +594,19 @@ static enum err protobuf_check(const struct protobuf_reader *reader,
     return walk.err;
 }
 
+struct str protobuf_find_indexes(struct str bytes)
+{
+    struct str rest = bytes;
+    uint64_t count = 0;
+    uint64_t index;
+    bool is_whole = format_varint(&rest, &count) && format_zigzag(count) >= 0;
+
+    for (int64_t left = format_zigzag(count); is_whole && left > 0; left--) {
+        is_whole = format_varint(&rest, &index);
+    }
+    return is_whole ? str_sub(bytes.ptr, bytes.len - rest.len) : STR_NULL;
+}
+
 struct protobuf_found protobuf_find_message(struct str value,
                                             const struct protobuf_scope *file)
 {

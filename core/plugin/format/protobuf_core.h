@@ -51,6 +51,8 @@ MUST_USE enum err protobuf_find(const struct protobuf_reader *reader,
                                 const struct protobuf_type *type,
                                 struct str path, struct protobuf_found *out);
 
+/* The message indexes at the front of the bytes. Null: they are malformed. */
+struct str protobuf_find_indexes(struct str bytes);
 /* The message that a registry's prefix names. Its type may be NULL. */
 struct protobuf_found protobuf_find_message(struct str value,
                                             const struct protobuf_scope *file);

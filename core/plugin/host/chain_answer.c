@@ -8,6 +8,7 @@
 #include "plugin/host/plugin_private.h"
 #include "plugin/tm/tm_headers.h"
 #include "plugin/tm/tm_json.h"
+#include "plugin/tm/tm_schema.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
 
@@ -208,4 +209,10 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
             lua_typename(lua, type));
     }
     answer_keep_prefix(lua, pass, &out->record);
+    /* Another hook may restore bytes that this one has packed or encrypted. */
+    if (type != LUA_TNIL && out->record.headers_count > 0 &&
+        (pass->hook == PLUGIN_ON_PRODUCE || pass->hook == PLUGIN_ON_FETCH)) {
+        tm_schema_remove_stale(lua, &pass->record, &out->record, true,
+                               pass->run->arena);
+    }
 }

@@ -48,6 +48,7 @@ static int plugin_fill(lua_State *lua)
         plugin->hook_refs[hook] = luaL_ref(lua, LUA_REGISTRYINDEX);
     }
     plugin->record = plugin_record_new(lua);
+    plugin->host.schemas.record = &plugin->record->record;
     plugin->record_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
     vm_end_loading(&plugin->vm);
     plugin->loaded_bytes = plugin_memory_bytes(plugin);
@@ -420,6 +421,8 @@ enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
 
     plugin->ran_out_of_memory |= plugin->vm.was_full;
     plugin->record->is_there = false;
+    plugin->record->record.headers =
+        STR_NULL; /* tm_schemas.record reads them */
     tm_host_trim(&plugin->host);
     return err;
 }

@@ -147,9 +147,11 @@ static void plugin_push_field(lua_State *lua, struct plugin_record *it,
 
     switch (field) {
     case FIELD_KEY:
+        tm_host_of(lua)->schemas.last_part = SCHEMA_KEY;
         plugin_push_str(lua, record->key);
         return;
     case FIELD_VALUE:
+        tm_host_of(lua)->schemas.last_part = SCHEMA_VALUE;
         plugin_push_str(lua, record->value);
         return;
     case FIELD_TIMESTAMP:
@@ -350,13 +352,12 @@ static bool plugin_record_refuse_binary(lua_State *lua, struct str bytes)
 /* Stored sources of by-field have placed records by the Base64 or number of a
  * standard Protobuf type, and equal values must keep their partition. So this
  * returns the number of steps in by-field's path, and 0 for other plugins. */
-static int plugin_record_opaque_depth(lua_State *lua, struct str value)
+static int plugin_record_opaque_depth(lua_State *lua)
 {
     struct plugin *plugin = container_of(tm_host_of(lua), struct plugin, host);
     int depth = 1;
 
-    if (!registry_has_prefix(value) ||
-        !str_eq(plugin_program_manifest(plugin->program)->name,
+    if (!str_eq(plugin_program_manifest(plugin->program)->name,
                 STR_LIT("by-field"))) {
         return 0;
     }
@@ -364,6 +365,21 @@ static int plugin_record_opaque_depth(lua_State *lua, struct str value)
         depth += *at == '.';
     }
     return depth;
+}
+
+/* tm_schema_read() for the plain value. MAY_LJMP. */
+static struct str plugin_record_read_value(lua_State *lua, bool is_by_path)
+{
+    const struct plugin_record *it = plugin_record_check(lua);
+    const struct record record = {
+        .value = it->plain_value != NULL ? *it->plain_value : it->record.value,
+        .headers = it->record.headers};
+
+    return !decoder_may_identify(&record, SCHEMA_VALUE)
+               ? record.value
+               : tm_schema_read(lua, &record, SCHEMA_VALUE,
+                                is_by_path ? plugin_record_opaque_depth(lua)
+                                           : 0);
 }
 
 /* Whether the value at the top, as text, is the record's key. */
@@ -382,9 +398,7 @@ static int plugin_record_json(lua_State *lua)
     struct plugin_record *it =
         container_of(vm_of(lua), struct plugin, vm)->record;
     bool was_read = it->was_read;
-    struct str plain = plugin_record_plain_value(lua);
-    struct str value =
-        tm_schema_read(lua, plain, plugin_record_opaque_depth(lua, plain));
+    struct str value = plugin_record_read_value(lua, true);
     int count = plugin_record_refuse_binary(lua, value)
                     ? 2
                     : plugin_record_json_of(lua, tm_json_payload(lua, value));
@@ -397,7 +411,7 @@ static int plugin_record_json(lua_State *lua)
 /* record:json_text(): the value as JSON text, or nil and a reason. */
 static int plugin_record_json_text(lua_State *lua)
 {
-    struct str value = tm_schema_read(lua, plugin_record_plain_value(lua), 0);
+    struct str value = plugin_record_read_value(lua, false);
     struct str text;
 
     if (plugin_record_refuse_binary(lua, value)) {
@@ -416,7 +430,7 @@ static int plugin_record_json_text(lua_State *lua)
 static int plugin_record_key_json(lua_State *lua)
 {
     struct str key =
-        tm_schema_read(lua, plugin_record_check(lua)->record.key, 0);
+        tm_schema_read(lua, &plugin_record_check(lua)->record, SCHEMA_KEY, 0);
 
     return plugin_record_refuse_binary(lua, key)
                ? 2

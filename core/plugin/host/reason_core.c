@@ -5,6 +5,7 @@
 #include "plugin/host/reason_core.h"
 
 #include "base/map.h"
+#include "plugin/format/schema_header_core.h"
 #include "plugin/host/message.h"
 #include "plugin/tm/tm_fate.h"
 #include "wire/record_edit.h"
@@ -113,12 +114,14 @@ static void reason_count(struct map *lost, const struct record *record,
 }
 
 /* Whether a reason would spell the fields of this value in another way: it is
- * binary, or has Unicode escapes. */
-static bool reason_cannot_compare(struct str value)
+ * binary, as it may be with a schema in a header, or has Unicode escapes. */
+static bool reason_cannot_compare(const struct record *record)
 {
+    struct str value = record->value;
     int first = value.len == 0 ? ' ' : (uint8_t)value.ptr[0];
 
     return first < ' ' || first > '~' ||
+           !str_is_null(schema_header_find(record, SCHEMA_VALUE).value) ||
            (value.len > 0 && memmem(value.ptr, value.len, "\\u", 2) != NULL);
 }
 
@@ -180,7 +183,7 @@ void reason_hide(const struct record *whole, struct record *masked,
     reason_list_pieces(masked, &lost, &counts);
     if (map_count(&lost) > 0) {
         bool hides_all = !str_eq(whole->value, masked->value) &&
-                         reason_cannot_compare(whole->value);
+                         reason_cannot_compare(whole);
 
         reason_count(&lost, whole, 1);
         reason_count(&lost, masked, -1);

@@ -74,6 +74,14 @@ static int store_schema(lua_State *lua)
     return 1;
 }
 
+static int store_id_of_guid(lua_State *lua)
+{
+    const struct registry_schema *schema =
+        registry_find_guid(store_of(lua)->registry, tm_check_str(lua, 1));
+
+    return schema == NULL ? 0 : (lua_pushinteger(lua, schema->id), 1);
+}
+
 static int store_ids(lua_State *lua)
 {
     const struct registry *registry = store_of(lua)->registry;
@@ -351,6 +359,7 @@ void registry_store_push(lua_State *lua, struct registry_store *store)
 {
     static const luaL_Reg functions[] = {
         {"schema", store_schema},
+        {"id_of_guid", store_id_of_guid},
         {"ids", store_ids},
         {"referrers", store_referrers},
         {"forms", store_forms},

@@ -165,7 +165,7 @@ static bool filter_select(struct filter_run *run, int32_t index,
             &why, ERR_TOO_LARGE,
             "the JSON of the batch has more than %d MiB: select fewer fields",
             FILTER_GROWTH_BYTES_MAX >> 20);
-    } else if (!view_decoded_select(view, &run->filter->decoder, &record->value,
+    } else if (!view_decoded_select(view, &run->filter->decoder, record,
                                     run->arena, &why)) {
         run->selected_bytes += record->value.len;
         if (view->select.count > 0) {

@@ -219,9 +219,7 @@ bool replay_fix_is_confined(struct replay_pair input, struct replay_pair output)
         return true;
     }
     for (int i = 0; i < REPLAY_FORMS; i++) {
-        struct jsonscan scan = replay_scan(registry_has_prefix(texts[i])
-                                               ? registry_payload(texts[i])
-                                               : texts[i]);
+        struct jsonscan scan = replay_scan(registry_payload(texts[i]));
 
         if (!jsonscan_read(&scan, &whole.forms[i]) || !jsonscan_ends(&scan)) {
             return false;

@@ -227,8 +227,31 @@ static void table_put(struct lookup_table *table, const struct lookup_row *row,
     }
 }
 
+/* A row keeps no headers, so a schema that they name becomes a prefix. A value
+ * in JSON needs none. */
+static struct lookup_row table_frame(const struct lookup_table *table,
+                                     struct lookup_row row, struct arena *arena)
+{
+    const struct record record = {
+        .key = row.key, .value = row.value, .headers = row.headers};
+
+    if (!table->has_legacy_fields && schema_header_is_possible(&record)) {
+        struct decoder_found key =
+            decoder_identify(&table->decoder, &record, SCHEMA_KEY, arena);
+        struct decoder_found value =
+            decoder_identify(&table->decoder, &record, SCHEMA_VALUE, arena);
+
+        row.key = key.schema != NULL ? key.bytes : row.key;
+        if (value.schema != NULL && value.schema->type != REGISTRY_JSON) {
+            row.value = value.bytes;
+        }
+    }
+    return row;
+}
+
 void lookup_table_load(struct lookup_table *table, const struct lookup_row *row)
 {
+    struct lookup_row framed;
     char room[TABLE_ROOM_BYTES];
     struct arena arena = {0};
     struct key_name name;
@@ -237,6 +260,8 @@ void lookup_table_load(struct lookup_table *table, const struct lookup_row *row)
         return;
     }
     arena_lend(&arena, room, sizeof(room));
+    framed = table_frame(table, *row, &arena);
+    row = &framed;
     name = key_name_read(&table->decoder, row->key, &arena);
     table_note_key(table, row->key, &name);
     table->half_deleted -= table_search(table, name.text).is_half_deleted;

@@ -17,6 +17,7 @@ enum { LOOKUP_ONLY_FIELDS_MAX = 8 };
 
 struct lookup_table {
     struct decoder decoder; /* of its topic; set it before the first row */
+    bool has_legacy_fields; /* likewise; it ignores headers */
     int64_t half_deleted;  /* out: deleted keys with a value under another id */
     bool has_wide_keys;    /* out: a registered key has several fields */
     bool has_other_keys;   /* out: a key is not such a record */
@@ -34,6 +35,7 @@ struct lookup_row {
     struct str value; /* null: a tombstone */
     int32_t partition;
     int64_t timestamp_ms;
+    struct str headers; /* as encoded */
 };
 
 struct lookup_table *lookup_table_new(struct decoder decoder);

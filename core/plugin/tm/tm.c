@@ -37,6 +37,7 @@ void tm_host_trim(struct tm_host *host)
     spelling_end_call(&host->spellings);
     host->schemas.number_input = 0;
     host->schemas.decoder = (struct decoder){0};
+    arena_reset(&host->schemas.framed);
     if (!str_is_null(host->schemas.bytes)) {
         host->schemas.bytes = STR_NULL;
         arena_reset(&host->schemas.arena);
@@ -59,6 +60,7 @@ void tm_host_fini(struct tm_host *host)
     arena_reset(&host->scratch);
     arena_reset(&host->schemas.arena);
     arena_reset(&host->schemas.encoding);
+    arena_reset(&host->schemas.framed);
     if (host->masker != NULL) {
         masker_fini(host->masker);
         mem_free(host->masker);

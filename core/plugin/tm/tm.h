@@ -85,6 +85,10 @@ struct tm_out {
 struct tm_schemas {
     struct decoder decoder; /* of the running hook */
     bool has_own; /* so record:json() must not use the registry's schemas */
+    /* The hook's record, whose headers may name schemas; or NULL. */
+    const struct record *record;
+    enum schema_part last_part; /* of it that the script has read */
+    struct arena framed;        /* of tm_schema_identify() */
     /* The last bytes that were decoded. Scripts read them field by field. */
     uint32_t input;
     struct str bytes;

@@ -34,7 +34,8 @@ int tm_avro_read(lua_State *lua, int schema, struct str value);
  * valid until the next call. MAY_LJMP.
  * opaque_depth: see decoder_json_opaque(); the first call for a record counts.
  */
-struct str tm_schema_read(lua_State *lua, struct str bytes, int opaque_depth);
+struct str tm_schema_read(lua_State *lua, const struct record *record,
+                          enum schema_part part, int opaque_depth);
 /* Whether readers take the bytes for Avro or Protobuf. MAY_LJMP. */
 bool tm_schema_is_binary(lua_State *lua, struct str bytes);
 

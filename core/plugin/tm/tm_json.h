@@ -24,7 +24,8 @@ int tm_json_rewrite(lua_State *lua);
 struct jsonscan_value tm_json_check_rule(lua_State *lua);
 /* Pushes an Avro or Protobuf value after the rules at index 2. MAY_LJMP.
  * Errors: ERR_NOT_FOUND (it has another format), ERR_INVALID. */
-MUST_USE enum err tm_mask_push(lua_State *lua, struct str value,
+MUST_USE enum err tm_mask_push(lua_State *lua,
+                               const struct decoder_found *value,
                                struct why *why);
 
 #endif

@@ -11,6 +11,7 @@
 #include "metadata/model/registry_core.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
 
 struct rewrite {
@@ -188,27 +189,25 @@ static void rewrite_add_parents(lua_State *lua)
     lua_replace(lua, 2);
 }
 
-/* For a value with a prefix. Returns the number of results, or 0 if the value
- * is to be rewritten as JSON. json: NULL if it is not JSON. */
-static int rewrite_binary(lua_State *lua, struct str text,
+/* For a value that names a schema. Returns the number of results, or 0 if the
+ * value is to be rewritten as JSON. json: NULL if it is not JSON. */
+static int rewrite_binary(lua_State *lua, const struct decoder_found *found,
                           const struct jsonscan_value *json)
 {
-    const struct registry_schema *schema =
-        decoder_find(&tm_host_of(lua)->schemas.decoder, text);
+    const struct registry_schema *schema = found->schema;
     bool has_json_id = schema != NULL && schema->type == REGISTRY_JSON;
     /* An Avro string of digits can be a JSON number: its length is a blank for
      * 16 digits, and a "4" for 26. */
     bool is_json =
-        json != NULL &&
-        (json->kind != JSONSCAN_NUMBER ||
-         (has_json_id && json->text.ptr == registry_payload(text).ptr));
+        json != NULL && (json->kind != JSONSCAN_NUMBER ||
+                         (has_json_id && json->text.ptr == found->payload.ptr));
     struct why why;
     enum err err;
 
     if (has_json_id ? is_json || json == NULL : is_json && schema == NULL) {
         return 0;
     }
-    err = tm_mask_push(lua, text, &why);
+    err = tm_mask_push(lua, found, &why);
     if (err == ERR_NOT_FOUND) {
         return is_json
                    ? 0
@@ -221,15 +220,16 @@ static int rewrite_binary(lua_State *lua, struct str text,
 int tm_json_rewrite(lua_State *lua)
 {
     struct str text = tm_json_check(lua);
-    struct str json = registry_payload(text);
+    struct decoder_found found = tm_schema_identify(lua, text);
+    struct str json = found.payload;
     struct jsonscan scan = {.at = json.ptr, .end = json.ptr + json.len};
     struct rewrite state = {0};
     struct jsonscan_value value;
     bool is_json = jsonscan_read(&scan, &value) && jsonscan_ends(&scan);
 
     luaL_checktype(lua, 2, LUA_TTABLE);
-    if (registry_has_prefix(text)) {
-        int results = rewrite_binary(lua, text, is_json ? &value : NULL);
+    if (registry_has_prefix(found.bytes)) {
+        int results = rewrite_binary(lua, &found, is_json ? &value : NULL);
 
         if (results > 0) {
             return results;

@@ -5,6 +5,7 @@
 #include "plugin/format/masker.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm_json.h"
+#include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
 
 struct mask_call {
@@ -85,16 +86,23 @@ static int mask_run_in_setup(lua_State *lua)
     return 0;
 }
 
-enum err tm_mask_push(lua_State *lua, struct str value, struct why *why)
+enum err tm_mask_push(lua_State *lua, const struct decoder_found *value,
+                      struct why *why)
 {
     struct tm_host *host = tm_host_of(lua);
     struct mask_call call = {.job = {.decoder = &host->schemas.decoder,
-                                     .value = value,
+                                     .value = value->bytes,
+                                     .added_bytes = value->added_bytes,
                                      .bytes_max = tm_bytes_max(lua),
                                      .is_of_any_topic = host->call != NULL,
                                      .is_hurried = true},
                              .why = why};
 
+    if (tm_schema_is_contested(lua, tm_check_str(lua, 1))) {
+        return why_set(why, ERR_NOT_FOUND,
+                       "its headers and prefix name several schemas: let the "
+                       "producer write only one of them");
+    }
     arena_reset(&host->scratch);
     mask_read_rules(lua, &call);
     mask_run(host, &call);

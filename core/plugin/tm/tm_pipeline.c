@@ -8,6 +8,7 @@
 #include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_headers.h"
 #include "plugin/tm/tm_schema.h"
+#include "wire/record_edit.h"
 #include <lauxlib.h>
 
 /* Each emit counts with this much more, so empty emits reach the limit too. */
@@ -221,6 +222,21 @@ static void emit_add(lua_State *lua, struct tm_call *call, const char *function,
     call->was_growing |= vm_is_short_of_time(vm_of(lua));
 }
 
+/* An emit inherits headers, which may name the schema of the source's bytes. */
+static void emit_remove_stale(lua_State *lua, struct tm_call *call,
+                              struct batch_record *emit)
+{
+    if (emit->headers_count > 0) {
+        const struct record source =
+            record_edit_of(&call->defaults, &call->arena);
+        struct record record = record_edit_of(emit, &call->arena);
+
+        tm_schema_remove_stale(lua, &source, &record, false, &call->arena);
+        emit->headers_count = record.headers_count;
+        emit->headers_encoded = record.headers;
+    }
+}
+
 static int tm_pipeline_emit(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "emit");
@@ -247,6 +263,7 @@ static int tm_pipeline_emit(lua_State *lua)
     }
     emit_check_nil(lua, call, given, emit.topic);
     call->emitted_bytes = before_bytes; /* emit_add() counts the copies too */
+    emit_remove_stale(lua, call, &emit.record);
     emit_add(lua, call, "tm.emit", &emit);
     return 0;
 }
@@ -271,6 +288,14 @@ static int tm_pipeline_forward(lua_State *lua)
     return 0;
 }
 
+/* The key with a prefix, if a header of the record names its schema. */
+static struct str key_with_schema(lua_State *lua, struct str key)
+{
+    struct decoder_found found = tm_schema_find(lua, key);
+
+    return found.schema != NULL ? found.bytes : key;
+}
+
 /* key: the JSON of a table, or else bytes. Returns the value, or null. */
 static struct str lookup_find_value(lua_State *lua, struct lookup_table *table,
                                     struct str key, bool is_table)
@@ -285,8 +310,11 @@ static struct str lookup_find_value(lua_State *lua, struct lookup_table *table,
     arena_reset(&host->scratch);
     if (is_table) {
         name = key_name_of(key, &host->scratch);
-    } else if (registry_has_prefix(key)) {
-        name = key_name_read(&host->schemas.decoder, key, &host->scratch);
+    } else {
+        key = key_with_schema(lua, key);
+        if (registry_has_prefix(key)) {
+            name = key_name_read(&host->schemas.decoder, key, &host->scratch);
+        }
     }
     if (!name.is_record && table->has_wide_keys && !table->has_other_keys) {
         tm_schema_warn(lua, "tm.lookup finds nothing, because the topic's keys "
@@ -347,9 +375,9 @@ static int tm_pipeline_key_name(lua_State *lua)
     struct key_name name;
 
     arena_reset(&host->scratch);
-    name = is_table
-               ? key_name_of(key, &host->scratch)
-               : key_name_read(&host->schemas.decoder, key, &host->scratch);
+    name = is_table ? key_name_of(key, &host->scratch)
+                    : key_name_read(&host->schemas.decoder,
+                                    key_with_schema(lua, key), &host->scratch);
     only = key_name_only_member(&name);
     if (only != NULL) {
         lua_pushlstring(lua, only->name.ptr, only->name.len);

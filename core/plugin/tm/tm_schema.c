@@ -37,26 +37,146 @@ static void schema_load(lua_State *lua, const struct registry_schema *schema)
     }
 }
 
-/* The loaded Avro or Protobuf schema of the bytes, or NULL. MAY_LJMP. */
-static const struct registry_schema *schema_find_binary(lua_State *lua,
-                                                        struct str bytes)
+/* MAY_LJMP. */
+static bool schema_fits(lua_State *lua, const struct registry_schema *schema,
+                        struct str bytes)
 {
-    const struct registry_schema *schema =
-        decoder_find(&tm_host_of(lua)->schemas.decoder, bytes);
+    struct why why;
 
-    if (schema == NULL || schema->type == REGISTRY_JSON) {
-        return NULL;
+    if (schema == NULL) {
+        return false;
     }
     schema_load(lua, schema);
-    return schema;
+    return !decoder_check(schema, bytes, &why);
+}
+
+static bool schema_is_binary(const struct registry_schema *schema)
+{
+    return schema != NULL && schema->type != REGISTRY_JSON;
+}
+
+/* The result is valid until the next call. */
+static struct decoder_found schema_identify(struct tm_schemas *own,
+                                            const struct record *record,
+                                            enum schema_part part)
+{
+    if (arena_used_bytes(&own->framed) > 0) {
+        arena_reset(&own->framed);
+    }
+    return decoder_identify(&own->decoder, record, part, &own->framed);
+}
+
+/* Finds the part of the hook's record that has these bytes, if a header may
+ * name its schema. Of an equal key and value, it is the one read last. */
+static bool schema_find_part(const struct tm_schemas *own, struct str bytes,
+                             enum schema_part *out)
+{
+    if (own->record == NULL || !schema_header_is_possible(own->record)) {
+        return false;
+    }
+    *out = own->last_part;
+    if (str_eq(schema_part_of(own->record, *out), bytes)) {
+        return true;
+    }
+    *out = *out == SCHEMA_KEY ? SCHEMA_VALUE : SCHEMA_KEY;
+    return str_eq(schema_part_of(own->record, *out), bytes);
+}
+
+static struct decoder_found schema_find_by_prefix(const struct tm_schemas *own,
+                                                  struct str bytes)
+{
+    return (struct decoder_found){.schema =
+                                      registry_has_prefix(bytes)
+                                          ? decoder_find(&own->decoder, bytes)
+                                          : NULL,
+                                  .bytes = bytes,
+                                  .payload = registry_payload(bytes)};
+}
+
+/* Undoes a header's effect for a plugin with legacy fields, and tells a trial.
+ */
+static struct decoder_found schema_keep_legacy(lua_State *lua,
+                                               struct decoder_found found)
+{
+    if (found.added_bytes == 0 || !tm_host_of(lua)->has_legacy_fields) {
+        return found;
+    }
+    if (schema_is_binary(found.schema) && asked_of_legacy(lua) != NULL) {
+        asked_of_legacy(lua)->misses_as_legacy = true;
+    }
+    return schema_find_by_prefix(&tm_host_of(lua)->schemas, found.payload);
+}
+
+struct decoder_found tm_schema_identify(lua_State *lua, struct str bytes)
+{
+    struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    enum schema_part part = SCHEMA_VALUE;
+    struct record record;
+
+    if (!schema_find_part(own, bytes, &part)) {
+        return schema_find_by_prefix(own, bytes);
+    }
+    /* The results point into the script's string. */
+    record = *own->record;
+    record.key = record.value = bytes;
+    return schema_identify(own, &record, part);
+}
+
+struct decoder_found tm_schema_find(lua_State *lua, struct str bytes)
+{
+    return schema_keep_legacy(lua, tm_schema_identify(lua, bytes));
+}
+
+bool tm_schema_is_contested(lua_State *lua, struct str bytes)
+{
+    const struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    enum schema_part part = SCHEMA_VALUE;
+    struct schema_header header;
+
+    if (!schema_find_part(own, bytes, &part)) {
+        return false;
+    }
+    header = schema_header_find(own->record, part);
+    return header.is_contested ||
+           (!str_is_null(header.value) &&
+            schema_fits(lua, decoder_find(&own->decoder, bytes), bytes));
+}
+
+void tm_schema_remove_stale(lua_State *lua, const struct record *before,
+                            struct record *after, bool spares_opaque,
+                            struct arena *arena)
+{
+    for (enum schema_part part = SCHEMA_KEY;
+         part <= SCHEMA_VALUE && schema_header_is_possible(after); part++) {
+        struct str bytes = schema_part_of(after, part);
+        struct decoder_found found;
+
+        if (str_eq(bytes, schema_part_of(before, part)) ||
+            !str_eq(schema_header_find(before, part).value,
+                    schema_header_find(after, part).value) ||
+            (spares_opaque && !registry_has_prefix(bytes) &&
+             !tm_json_is_valid(bytes))) {
+            continue;
+        }
+        found = schema_identify(&tm_host_of(lua)->schemas, after, part);
+        if (found.added_bytes > 0 &&
+            (found.schema != NULL
+                 ? !schema_fits(lua, found.schema, found.bytes)
+                 : schema_fits(
+                       lua,
+                       decoder_find(&tm_host_of(lua)->schemas.decoder, bytes),
+                       bytes))) {
+            schema_header_remove(after, part, arena);
+        }
+    }
 }
 
 bool tm_schema_is_binary(lua_State *lua, struct str bytes)
 {
-    const struct registry_schema *schema = schema_find_binary(lua, bytes);
-    struct why why;
+    struct decoder_found found = tm_schema_find(lua, bytes);
 
-    return schema != NULL && !decoder_check(schema, bytes, &why);
+    return schema_is_binary(found.schema) &&
+           schema_fits(lua, found.schema, found.bytes);
 }
 
 void tm_schema_warn(lua_State *lua, const char *text)
@@ -78,7 +198,7 @@ bool tm_schema_refuse_binary(lua_State *lua, struct str bytes)
         "not JSON but Avro or Protobuf: read it with tm.schema.decode, and "
         "write it with tm.schema.encode";
 
-    if (!registry_has_prefix(bytes) || !tm_schema_is_binary(lua, bytes)) {
+    if (!tm_schema_is_binary(lua, bytes)) {
         return false;
     }
     tm_schema_warn(lua, reason);
@@ -87,34 +207,37 @@ bool tm_schema_refuse_binary(lua_State *lua, struct str bytes)
     return true;
 }
 
-struct str tm_schema_read(lua_State *lua, struct str bytes, int opaque_depth)
+struct str tm_schema_read(lua_State *lua, const struct record *record,
+                          enum schema_part part, int opaque_depth)
 {
     struct tm_schemas *own = &tm_host_of(lua)->schemas;
-    const struct registry_schema *schema;
+    struct str bytes = schema_part_of(record, part);
+    struct decoder_found found;
     struct vm *vm = vm_of(lua);
     struct why why;
     enum err err;
 
-    if (!registry_has_prefix(bytes) || own->has_own) {
+    if (!decoder_may_identify(record, part) || own->has_own) {
         return bytes;
     }
     if (own->bytes.ptr == bytes.ptr && own->input == vm->time.inputs) {
         return own->json;
     }
-    schema = schema_find_binary(lua, bytes);
-    if (schema == NULL) {
+    found = schema_keep_legacy(lua, schema_identify(own, record, part));
+    if (!schema_is_binary(found.schema)) {
         return bytes;
     }
+    schema_load(lua, found.schema);
     arena_reset(&own->arena);
     own->input = vm->time.inputs;
     own->bytes = own->json = bytes;
     own->origins = (struct json_origins){0};
     err = opaque_depth > 0
-              ? decoder_json_opaque(schema, bytes, opaque_depth, &own->arena,
-                                    &own->json, &why)
-              : decoder_json_traced(schema, bytes, &own->arena, &own->json,
-                                    own->never_encodes ? NULL : &own->origins,
-                                    &why);
+              ? decoder_json_opaque(found.schema, found.bytes, opaque_depth,
+                                    &own->arena, &own->json, &why)
+              : decoder_json_traced(
+                    found.schema, found.bytes, &own->arena, &own->json,
+                    own->never_encodes ? NULL : &own->origins, &why);
     vm_grow_input(vm, err ? arena_used_bytes(&own->arena) : own->json.len);
     return own->json;
 }
@@ -200,9 +323,21 @@ static void schema_push(lua_State *lua, const struct registry *registry,
     lua_rawseti(lua, kept, key);
 }
 
+static enum err schema_explain_unknown(const struct decoder_found *found,
+                                       struct why *why)
+{
+    return found->added_bytes > 0 && registry_id(found->bytes) == 0
+               ? why_set(why, ERR_NOT_FOUND,
+                         "its header names no schema of this registry")
+               : why_set(why, ERR_NOT_FOUND, "schema id %d is unknown",
+                         registry_id(found->bytes));
+}
+
 static int tm_schema_of(lua_State *lua)
 {
-    struct str bytes = tm_format_optional(lua, 1);
+    struct decoder_found found =
+        tm_schema_find(lua, tm_format_optional(lua, 1));
+    struct str bytes = found.bytes;
     struct decoder known =
         decoder_resolve(&tm_host_of(lua)->schemas.decoder, bytes);
     const struct registry *registry = known.registry;
@@ -211,15 +346,15 @@ static int tm_schema_of(lua_State *lua)
     struct why why;
 
     if (!registry_has_prefix(bytes)) {
-        why_set(&why, ERR_INVALID,
-                "it has no schema id: write it with a registry's serializer, "
-                "tm.schema.encode or `produce --encode`");
-        return tm_format_fail(lua, &why);
+        lua_pushnil(lua);
+        lua_pushliteral(lua,
+                        "it has no schema id: write it with a registry's "
+                        "serializer, tm.schema.encode or `produce --encode`");
+        return 2;
     }
     schema = registry_find_schema(registry, registry_id(bytes));
     if (schema == NULL) {
-        why_set(&why, ERR_INVALID, "schema id %d is unknown",
-                registry_id(bytes));
+        schema_explain_unknown(&found, &why);
         return tm_format_fail(lua, &why);
     }
     if (registry_has_conflict(registry, known.mirror_key, schema->id)) {
@@ -258,22 +393,25 @@ static const struct decoder *schema_find_decoder(lua_State *lua,
 }
 
 /* The JSON of bytes with a prefix, by the schema of their id. */
-static enum err schema_to_json(lua_State *lua, struct str bytes,
+static enum err schema_to_json(lua_State *lua,
+                               const struct decoder_found *found,
                                struct str *out, struct json_origins *origins,
                                struct why *why)
 {
     struct arena *scratch = &tm_host_of(lua)->scratch;
+    struct str bytes = found->bytes;
     struct decoder known =
         decoder_resolve(schema_find_decoder(lua, bytes), bytes);
     const struct registry_schema *schema = decoder_find(&known, bytes);
     enum err err;
 
     if (schema == NULL) {
-        return why_set(
-            why, ERR_NOT_FOUND, "schema id %d is %s", registry_id(bytes),
-            known.is_off
-                ? "not used, because the topic has tidemark.decode=false"
-                : "unknown");
+        return known.is_off
+                   ? why_set(why, ERR_NOT_FOUND,
+                             "schema id %d is not used, because the topic has "
+                             "tidemark.decode=false",
+                             registry_id(bytes))
+                   : schema_explain_unknown(found, why);
     }
     schema_load(lua, schema);
     arena_reset(scratch);
@@ -292,6 +430,7 @@ static int tm_schema_decode(lua_State *lua)
     struct str bytes = tm_format_optional(lua, 1);
     bool is_big_text = tm_json_wants_big_text(lua, 2);
     struct json_origins origins = {0};
+    struct decoder_found found = tm_schema_find(lua, bytes);
     struct str json = bytes;
     struct why why;
     int count;
@@ -300,8 +439,8 @@ static int tm_schema_decode(lua_State *lua)
         lua_pushnil(lua);
         return 1;
     }
-    if (registry_has_prefix(bytes) &&
-        schema_to_json(lua, bytes, &json, &origins, &why)) {
+    if (registry_has_prefix(found.bytes) &&
+        schema_to_json(lua, &found, &json, &origins, &why)) {
         json = tm_json_payload(lua, bytes); /* JSON needs no schema */
         if (!tm_json_is_valid(json)) {
             return tm_format_fail(lua, &why);

@@ -11,10 +11,11 @@ bool view_decoded_shows(const struct topic_view *view,
                         const struct decoder *decoder,
                         const struct record *record,
                         const struct condition_reader *reader);
-/* select_apply() likewise. Only the result stays in the arena. */
+/* select_apply() likewise. Only the result stays in the arena. Avro and
+ * Protobuf become JSON, so they lose the header that names their schema. */
 MUST_USE enum err view_decoded_select(const struct topic_view *view,
                                       const struct decoder *decoder,
-                                      struct str *value, struct arena *arena,
-                                      struct why *why);
+                                      struct record *record,
+                                      struct arena *arena, struct why *why);
 
 #endif

@@ -4,6 +4,7 @@
 #include "server/admin/live.h"
 
 #include "base/array.h"
+#include "base/base64.h"
 #include "base/map.h"
 #include "plugin/format/schema_references.h"
 #include "server/api/api.h"
@@ -132,9 +133,26 @@ static void decoder_end(struct admin_call *call)
     admin_done(call);
 }
 
-void registry_decoder(struct admin_call *call)
+/* The id that the caller has asked for, by itself or by a guid; or 0. */
+static int32_t decoder_find_id(struct admin_call *call,
+                               const struct registry *registry)
 {
     const struct jsontree *id = admin_member(call, "id");
+    const struct registry_schema *schema;
+    struct str guid = STR_NULL;
+
+    if (id != NULL) {
+        return id->whole == (int32_t)id->whole ? (int32_t)id->whole : 0;
+    }
+    if (!base64_read(admin_text(call, "guid_base64"), &call->arena, &guid)) {
+        return 0;
+    }
+    schema = registry_find_guid(registry, guid);
+    return schema == NULL ? 0 : schema->id;
+}
+
+void registry_decoder(struct admin_call *call)
+{
     const struct jsontree *versions = admin_member(call, "versions");
     struct str subject = admin_text(call, "subject");
     struct str topic = admin_text(call, "topic");
@@ -142,6 +160,7 @@ void registry_decoder(struct admin_call *call)
         ARENA_NEW(&call->arena, struct decoder_answer);
     const struct registry *registry;
     struct decoder decoder;
+    int32_t id;
 
     if (!admin_require_topic(call, ACL_DESCRIBE)) {
         return;
@@ -166,9 +185,10 @@ void registry_decoder(struct admin_call *call)
               JSON_BOOL("decodes", !decoder.is_off),
               JSON_BOOL("checks_subjects", str_eq(decoder.topic, topic)),
               JSON_BOOL("gives_subjects", true));
-    if (id != NULL && id->whole == (int32_t)id->whole) {
-        decoder_write_schema(answer, (int32_t)id->whole);
-        decoder_list_uses(answer, (int32_t)id->whole);
+    id = decoder_find_id(call, registry);
+    if (id > 0) {
+        decoder_write_schema(answer, id);
+        decoder_list_uses(answer, id);
     }
     if (subject.len > 0) {
         decoder_list_subject(answer, subject);

@@ -81,6 +81,7 @@ static void lookup_ask(struct schema_lookup *lookup, struct decoder_need need)
         &answer.arena, JSON_WORD("verb", "registry.decoder"),
         JSON_TEXT("topic", lookup->topic),
         JSON_IF(need.id > 0, JSON_NUMBER("id", need.id)),
+        JSON_IF(need.guid.len > 0, JSON_BASE64("guid_base64", need.guid)),
         JSON_IF(need.with_versions, JSON_BOOL("versions", true)),
         JSON_IF(need.subject.len > 0, JSON_TEXT("subject", need.subject)));
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
@@ -107,8 +108,9 @@ static const struct registry *lookup_find(struct schema_lookup *lookup,
 {
     const int32_t id_key[] = {need.id, need.with_versions};
     bool is_subject = need.subject.len > 0;
-    struct str key =
-        is_subject ? need.subject : str_sub(id_key, sizeof(id_key));
+    struct str key = is_subject          ? need.subject
+                     : need.guid.len > 0 ? need.guid
+                                         : str_sub(id_key, sizeof(id_key));
     struct map *asked =
         is_subject ? &lookup->asked_subjects : &lookup->asked_ids;
 
@@ -162,7 +164,8 @@ static struct decoder lookup_resolve(void *arg, struct decoder_need need)
     struct schema_lookup *lookup = arg;
     const struct registry *registry;
 
-    if ((need.id < 1 && need.subject.len == 0) || !lookup_can_ask(lookup)) {
+    if ((need.id < 1 && need.guid.len + need.subject.len == 0) ||
+        !lookup_can_ask(lookup)) {
         return (struct decoder){0};
     }
     if (lookup->fetches != NULL && *lookup->fetches != lookup->seen_fetches) {
@@ -172,8 +175,9 @@ static struct decoder lookup_resolve(void *arg, struct decoder_need need)
     registry = lookup_find(lookup, need);
     if (!lookup->is_synced && !lookup->err && !lookup->has_given_up &&
         (need.must_be_current ||
-         (lookup->syncs && need.id > 0 &&
-          registry_find_schema(registry, need.id) == NULL))) {
+         (lookup->syncs && need.subject.len == 0 &&
+          registry_find_schema(registry, need.id) == NULL &&
+          registry_find_guid(registry, need.guid) == NULL))) {
         lookup_sync(lookup);
         registry = lookup_find(lookup, need);
     }
@@ -211,22 +215,30 @@ lookup_load_times(struct schema_lookup *lookup,
     return schema;
 }
 
-static struct str lookup_json(struct schema_lookup *lookup, struct str bytes)
+static struct str lookup_json(struct schema_lookup *lookup,
+                              const struct record *record,
+                              enum schema_part part)
 {
-    struct decoder decoder = schema_lookup_decoder(lookup);
-    const struct registry_schema *schema = decoder_find(&decoder, bytes);
-    struct str json = STR_NULL;
+    struct str json = schema_part_of(record, part);
     struct why why;
 
-    if (lookup->marks.wants_times && schema != NULL &&
-        schema->type == REGISTRY_AVRO) {
-        schema = lookup_load_times(lookup, schema);
-    }
     lookup->marks.count = 0;
-    return schema == NULL || decoder_json_marked(schema, bytes, &lookup->arena,
-                                                 &json, &lookup->marks, &why)
-               ? bytes
-               : json;
+    if (decoder_may_identify(record, part)) {
+        struct decoder decoder = schema_lookup_decoder(lookup);
+        struct decoder_found found =
+            decoder_identify(&decoder, record, part, &lookup->arena);
+
+        if (lookup->marks.wants_times && found.schema != NULL &&
+            found.schema->type == REGISTRY_AVRO) {
+            found.schema = lookup_load_times(lookup, found.schema);
+        }
+        if (found.schema != NULL) { /* an error leaves the bytes */
+            (void)!decoder_json_marked(found.schema, found.bytes,
+                                       &lookup->arena, &json, &lookup->marks,
+                                       &why);
+        }
+    }
+    return json;
 }
 
 struct record schema_lookup_decode(struct schema_lookup *lookup,
@@ -235,9 +247,9 @@ struct record schema_lookup_decode(struct schema_lookup *lookup,
     struct record decoded = *record;
 
     arena_reset(&lookup->arena);
-    decoded.key = lookup_json(lookup, record->key);
+    decoded.key = lookup_json(lookup, record, SCHEMA_KEY);
     lookup->key_marks = lookup->marks;
-    decoded.value = lookup_json(lookup, record->value);
+    decoded.value = lookup_json(lookup, record, SCHEMA_VALUE);
     return decoded;
 }
 

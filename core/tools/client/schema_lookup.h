@@ -1,6 +1,6 @@
 /* schema_lookup.h - asks a broker for the schemas of a topic's records, as
  * their ids turn up, and for those of the subjects that a writer names. Records
- * without a prefix cause no question. Blocks. */
+ * that name no schema cause no question. Blocks. */
 #ifndef CLIENT_SCHEMA_LOOKUP_H
 #define CLIENT_SCHEMA_LOOKUP_H
 
@@ -41,7 +41,7 @@ struct schema_lookup {
     int64_t last_id;
     bool gives_subjects;    /* an older broker does not */
     struct registry *known; /* all answers of this revision */
-    struct map asked_ids;
+    struct map asked_ids;   /* and guids, which are longer */
     struct map asked_subjects;
     struct arena arena;
 };

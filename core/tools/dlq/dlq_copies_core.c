@@ -91,9 +91,7 @@ static struct str copies_divide(struct copies_parts *parts,
                                 const struct dlq_copies_side *side)
 {
     const struct batch_record *record = &side->record;
-    struct str text = registry_has_prefix(record->value)
-                          ? registry_payload(record->value)
-                          : record->value;
+    struct str text = registry_payload(record->value);
 
     parts->paths = side->paths;
     parts->has_struct = side->has_struct;

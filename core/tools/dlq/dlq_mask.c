@@ -6,6 +6,7 @@
 #include "tools/client/ask.h"
 #include "tools/dlq/dlq_copies_core.h"
 #include "tools/dlq/dlq_letter_core.h"
+#include "wire/record_edit.h"
 #include <inttypes.h>
 
 enum replay_verdict dlq_mask_verdict(const struct record *letter)
@@ -55,13 +56,15 @@ static bool dlq_mask_has_same_key_and_headers(const struct batch_record *a,
 }
 
 static struct replay_pair dlq_mask_decode(struct dlq_fix *fix,
-                                          struct str stored, struct str masked,
+                                          struct record stored,
+                                          struct record masked,
                                           struct arena *arena)
 {
     const struct decoder decoder = schema_lookup_decoder(&fix->schemas);
 
-    return (struct replay_pair){decoder_read(&decoder, stored, arena),
-                                decoder_read(&decoder, masked, arena)};
+    return (struct replay_pair){
+        decoder_read(&decoder, &stored, SCHEMA_VALUE, arena),
+        decoder_read(&decoder, &masked, SCHEMA_VALUE, arena)};
 }
 
 /* Whether the fix may have moved hidden data to a place that no mask covers.
@@ -90,8 +93,9 @@ static bool dlq_mask_is_bypassed(struct dlq_fix *fix,
     }
     return !dlq_mask_has_same_key_and_headers(fixed, &masked->record) ||
            !replay_fix_is_confined(
-               dlq_mask_decode(fix, item->letter.value, letter.value, arena),
-               dlq_mask_decode(fix, fixed->value, masked->record.value, arena));
+               dlq_mask_decode(fix, item->letter, letter, arena),
+               dlq_mask_decode(fix, record_edit_of(fixed, arena),
+                               record_edit_of(&masked->record, arena), arena));
 }
 
 static bool dlq_mask_is_exempt(const struct dlq_item *item)
@@ -134,6 +138,9 @@ static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
 {
     const struct decoder decoder = schema_lookup_decoder(&replay->fix.schemas);
     struct str fields = arena_str(arena, replay->masked_fields);
+    const struct record whole = record_edit_of(&record, arena);
+    struct str value =
+        decoder_identify(&decoder, &whole, SCHEMA_VALUE, arena).bytes;
     bool has_struct = false;
     struct writer paths;
 
@@ -142,7 +149,7 @@ static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
         const struct mask_rule rule = {
             .path = str_sub(fields.ptr + at, strcspn(fields.ptr + at, ","))};
         struct mask_names names =
-            masker_names(&replay->fix.masker, &decoder, record.value, &rule);
+            masker_names(&replay->fix.masker, &decoder, value, &rule);
 
         for (size_t i = 0; i < names.count; i++) {
             writer_raw(&paths, ",", writer_total(&paths) > 0);
@@ -151,7 +158,7 @@ static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
         has_struct |= names.has_struct;
         at += rule.path.len;
     }
-    record.value = decoder_read(&decoder, record.value, arena);
+    record.value = decoder_read(&decoder, &whole, SCHEMA_VALUE, arena);
     return (struct dlq_copies_side){record, writer_output(&paths), has_struct};
 }
 

@@ -6,6 +6,7 @@
 #include "tools/dlq/dlq_topic.h"
 #include "tools/plugin/shown.h"
 #include "metadata/model/topic_config_core.h"
+#include "wire/record_edit.h"
 #include <stdlib.h>
 
 static int dlq_verb_compare(const void *a, const void *b)
@@ -95,7 +96,8 @@ void dlq_verb_write_json(struct json *row, int32_t partition, int64_t offset,
                          const struct batch_record *record,
                          struct schema_lookup *schemas, size_t bytes_max)
 {
-    const struct record stored = {.key = record->key, .value = record->value};
+    struct arena arena = {0};
+    const struct record stored = record_edit_of(record, &arena);
     struct record decoded = schema_lookup_decode(schemas, &stored);
 
     JSON_ADD(row, JSON_NUMBER("partition", partition),
@@ -103,6 +105,7 @@ void dlq_verb_write_json(struct json *row, int32_t partition, int64_t offset,
              JSON_NUMBER("timestamp", record->timestamp));
     shown_record(row, record, bytes_max);
     record_json_write_decoded(row, &stored, &decoded, bytes_max);
+    arena_reset(&arena);
 }
 
 void dlq_verb_print_line(const char *title, struct str text)
@@ -117,7 +120,8 @@ void dlq_verb_print_line(const char *title, struct str text)
 void dlq_verb_print(struct str reason, const struct batch_record *record,
                     struct schema_lookup *schemas)
 {
-    const struct record stored = {.key = record->key, .value = record->value};
+    struct arena arena = {0};
+    const struct record stored = record_edit_of(record, &arena);
     struct record decoded = schema_lookup_decode(schemas, &stored);
 
     dlq_verb_print_line("reason", reason);
@@ -132,4 +136,5 @@ void dlq_verb_print(struct str reason, const struct batch_record *record,
     dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")
                                                             : decoded.value);
     fputc('\n', stdout);
+    arena_reset(&arena);
 }

@@ -47,6 +47,9 @@ static enum err worker_script_load(struct worker *worker,
             jsontree_member(given, "legacy_fields")->whole != 0,
         .logs_load_once = true};
 
+    for (int32_t i = 0; i < worker->lookups_count; i++) {
+        worker->lookups[i].rows->has_legacy_fields = spec.has_legacy_fields;
+    }
     for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
         files[spec.files_count++] =
             (struct plugin_file){jsontree_bytes(at, "name", arena),

@@ -70,10 +70,11 @@ static bool worker_take_row(void *arg, const struct receiver_record *record)
     if (!table->has_logged_withheld && withheld_is_evident(record->record)) {
         worker_table_log_withheld(table, record);
     }
-    lookup_table_load(table->rows, &(struct lookup_row){record->record->key,
-                                                        record->record->value,
-                                                        record->partition,
-                                                        record->timestamp_ms});
+    lookup_table_load(
+        table->rows,
+        &(struct lookup_row){record->record->key, record->record->value,
+                             record->partition, record->timestamp_ms,
+                             record->record->headers});
     return worker_table_has_room(table);
 }
 

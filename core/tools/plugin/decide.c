@@ -7,6 +7,7 @@
 #include "plugin/host/trial.h"
 #include "plugin/host/withheld_core.h"
 #include "plugin/view/view_decoded.h"
+#include "wire/record_edit.h"
 #include <time.h>
 
 enum { DECIDE_BYTES_MAX = 16 << 20 }; /* of the records that are queued */
@@ -86,8 +87,7 @@ enum err decide_add(struct decide *decide, const struct batch_record *record,
     item = &decide->items[decide->count++];
     item->record = decide_copy(&decide->arena, record);
     item->decision = (struct decision){.line = line,
-                                       .key = item->record.key,
-                                       .value = item->record.value,
+                                       .given = item->record,
                                        .from = partition,
                                        .to = partition};
     last = &decide->lanes[partition];
@@ -270,10 +270,11 @@ static struct chain_view *decide_match(const struct decide *decide,
 /* Applies the view's `select` to a record that is shown so far. */
 static void decide_select(struct decide *decide, struct decision *decision)
 {
-    struct str *value = &decision->result.value;
+    struct batch_record *result = &decision->result;
+    struct record record = record_edit_of(result, &decide->arena);
     struct why why;
 
-    if (view_decoded_select(decide->view, &decide->context.decoder, value,
+    if (view_decoded_select(decide->view, &decide->context.decoder, &record,
                             &decide->arena, &why)) {
         decision->fate = CHAIN_DROP;
         decision->why = decision->reason =
@@ -281,7 +282,13 @@ static void decide_select(struct decide *decide, struct decision *decision)
         decision->result = (struct batch_record){0};
         memset(decision->is_changed, 0, sizeof(decision->is_changed));
     } else if (decide->view->select.count > 0) {
-        decision->is_changed[DECIDE_VALUE] = !str_eq(*value, decision->value);
+        decision->is_changed[DECIDE_VALUE] =
+            !str_eq(record.value, decision->given.value);
+        decision->is_changed[DECIDE_HEADERS] |=
+            record.headers_count != result->headers_count;
+        result->value = record.value;
+        result->headers_count = record.headers_count;
+        result->headers_encoded = record.headers;
     }
 }
 

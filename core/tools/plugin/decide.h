@@ -29,8 +29,7 @@ const char *decide_part_name(enum decide_part part);
 
 struct decision {
     int64_t line; /* as it was given */
-    struct str key;
-    struct str value;
+    struct batch_record given;
     int32_t from;    /* the partition that the client chose */
     int32_t to;      /* the same, unless the plugin names another */
     const char *why; /* the plugin failed; NULL: it did not */
@@ -39,7 +38,7 @@ struct decision {
     const struct processor_emit *emits; /* of a processor */
     int32_t emits_count;
     const struct decoder *decoder; /* for the emits */
-    bool is_timer; /* the call was on_due, for `key` at due_ms */
+    bool is_timer; /* the call was on_due, for given.key at due_ms */
     int64_t due_ms;
     const struct router_result *route; /* NULL: no router has kept it */
     /* The rest is set for serializers. */

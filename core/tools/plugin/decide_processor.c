@@ -35,11 +35,8 @@ enum err decide_processor_add(struct decide *decide,
                               const struct batch_record *record,
                               int32_t partition, int64_t line, struct why *why)
 {
-    struct decision decision = {.line = line,
-                                .key = record->key,
-                                .value = record->value,
-                                .from = partition,
-                                .to = partition};
+    struct decision decision = {
+        .line = line, .given = *record, .from = partition, .to = partition};
     struct plugin_batch batch = {.lane = partition};
     struct processor_result result;
     int64_t begun_ns;
@@ -86,13 +83,13 @@ void decide_processor_run_timer(struct decide *decide)
     int64_t begun_ns = watchdog_now_ns();
 
     must(store_first_due(decide->dry_run.state, &due));
-    decision.key = arena_str(&decide->arena, due.key);
+    decision.given.key = arena_str(&decide->arena, due.key);
     decision.due_ms = processor_due_ms(decide->dry_run.processor, due.due_ms);
     result = processor_on_due(decide->dry_run.processor, decision.due_ms);
     decide->spent_ns += watchdog_now_ns() - begun_ns;
     if (result.outcome != PROCESSOR_DONE) {
         store_load(decide->dry_run.state,
-                   &(struct store_entry){.key = decision.key});
+                   &(struct store_entry){.key = decision.given.key});
     }
     decide_processor_take(decide, &result, &decision);
 }

@@ -35,8 +35,8 @@ void emits_write_call(struct json *row, const struct decision *decision,
         row, JSON_IF(decision->is_timer, JSON_NUMBER("due", decision->due_ms)),
         JSON_IF(!decision->is_timer, JSON_NUMBER("partition", decision->from),
                 JSON_NUMBER("offset", decision->line)),
-        JSON_BYTES("key", str_sub(decision->key.ptr,
-                                  MIN(decision->key.len, bytes_max))),
+        JSON_BYTES("key", str_sub(decision->given.key.ptr,
+                                  MIN(decision->given.key.len, bytes_max))),
         JSON_WORD("error", decision->why),
         JSON_IF(decision->fate != CHAIN_KEEP,
                 JSON_WORD("verdict", chain_fate_name(decision->fate)),
@@ -75,8 +75,8 @@ static struct str emits_describe(struct arena *arena,
                                  const struct decoder *decoder,
                                  const struct processor_emit *emit)
 {
-    struct str out = shown_decoded_cell(arena, decoder, emit->record.value,
-                                        SHOWN_RESULT_BYTES);
+    struct str out = shown_decoded_cell(arena, decoder, &emit->record,
+                                        SCHEMA_VALUE, SHOWN_RESULT_BYTES);
 
     if (emit->record.headers_count > 0) {
         out = arena_printf(arena, "%s; headers: %s", out.ptr,
@@ -103,9 +103,10 @@ static void emits_add_row(struct emits *emits, const struct decision *decision,
                                       decision->line)
                        : arena_printf(arena, "%" PRId64, decision->line);
     }
-    cells[2] = shown_decoded_cell(
-        arena, decision->decoder,
-        emit != NULL ? emit->record.key : decision->key, SHOWN_TEXT_BYTES);
+    cells[2] =
+        shown_decoded_cell(arena, decision->decoder,
+                           emit != NULL ? &emit->record : &decision->given,
+                           SCHEMA_KEY, SHOWN_TEXT_BYTES);
     if (emit != NULL) {
         cells[1] = shown_cell(arena, emit->topic, SHOWN_RESULT_BYTES);
         cells[3] = emits_describe(arena, decision->decoder, emit);

@@ -65,9 +65,11 @@ static void run_take_placement(struct run_job *job,
         &job->table,
         (struct str[]){arena_printf(arena, "%" PRId64, decision->line),
                        shown_decoded_cell(arena, &job->decide.context.decoder,
-                                          decision->key, SHOWN_TEXT_BYTES),
+                                          &decision->given, SCHEMA_KEY,
+                                          SHOWN_TEXT_BYTES),
                        shown_decoded_cell(arena, &job->decide.context.decoder,
-                                          decision->value, SHOWN_TEXT_BYTES),
+                                          &decision->given, SCHEMA_VALUE,
+                                          SHOWN_TEXT_BYTES),
                        arena_printf(arena, "%" PRId32, decision->from),
                        decision->fate != CHAIN_KEEP
                            ? STR_LIT("-")
@@ -97,14 +99,16 @@ static struct str run_result(struct run_job *job,
     if (decision->is_changed[DECIDE_VALUE]) {
         out = run_join(arena, out, out.len > 0 ? "value: " : "",
                        shown_decoded_cell(arena, &job->decide.context.decoder,
-                                          result->value, SHOWN_RESULT_BYTES)
+                                          result, SCHEMA_VALUE,
+                                          SHOWN_RESULT_BYTES)
                            .ptr);
     }
     if (decision->is_changed[DECIDE_KEY]) {
-        out = run_join(arena, out, "key: ",
-                       shown_decoded_cell(arena, &job->decide.context.decoder,
-                                          result->key, SHOWN_RESULT_BYTES)
-                           .ptr);
+        out =
+            run_join(arena, out, "key: ",
+                     shown_decoded_cell(arena, &job->decide.context.decoder,
+                                        result, SCHEMA_KEY, SHOWN_RESULT_BYTES)
+                         .ptr);
     }
     if (shown_needs_key_change(&job->decide, decision)) {
         out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
@@ -131,7 +135,9 @@ static struct str run_route(struct arena *arena, const struct decoder *decoder,
     if (route->key_hash != 0) {
         out = run_join(
             arena, out, "key: ",
-            shown_decoded_cell(arena, decoder, route->key, SHOWN_RESULT_BYTES)
+            shown_decoded_cell(arena, decoder,
+                               &(struct batch_record){.key = route->key},
+                               SCHEMA_KEY, SHOWN_RESULT_BYTES)
                 .ptr);
     }
     if (route->at_ms > 0) {
@@ -159,10 +165,12 @@ static void run_take_verdict(struct run_job *job,
         return;
     }
     cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
-    cells[count++] = shown_decoded_cell(arena, &job->decide.context.decoder,
-                                        decision->key, SHOWN_TEXT_BYTES);
-    cells[count++] = shown_decoded_cell(arena, &job->decide.context.decoder,
-                                        decision->value, SHOWN_TEXT_BYTES);
+    cells[count++] =
+        shown_decoded_cell(arena, &job->decide.context.decoder,
+                           &decision->given, SCHEMA_KEY, SHOWN_TEXT_BYTES);
+    cells[count++] =
+        shown_decoded_cell(arena, &job->decide.context.decoder,
+                           &decision->given, SCHEMA_VALUE, SHOWN_TEXT_BYTES);
     if (job->decide.partitioner.plugin != NULL) {
         cells[count++] = arena_printf(arena, "%" PRId32, decision->from);
         cells[count++] = decision->fate > CHAIN_MARKED

@@ -60,7 +60,8 @@ static bool lookups_take(void *arg, const struct receiver_record *in)
 
     lookup_table_load(load->next->rows,
                       &(struct lookup_row){in->record->key, in->record->value,
-                                           in->partition, in->timestamp_ms});
+                                           in->partition, in->timestamp_ms,
+                                           in->record->headers});
     return lookup_table_bytes(load->next->rows) <= load->bytes_left;
 }
 

@@ -1,11 +1,10 @@
 /* shown.c - see shown.h. */
 #include "tools/plugin/shown.h"
 
-#include "base/must.h"
 #include "metadata/model/registry_core.h"
 #include "tools/plugin/verdicts.h"
-#include "plugin/host/trial.h"
 #include "plugin/lua/value.h"
+#include "wire/record_edit.h"
 
 struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max)
 {
@@ -24,17 +23,22 @@ struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max)
 }
 
 struct str shown_decoded_cell(struct arena *arena,
-                              const struct decoder *decoder, struct str bytes,
-                              size_t bytes_max)
+                              const struct decoder *decoder,
+                              const struct batch_record *record,
+                              enum schema_part part, size_t bytes_max)
 {
-    const struct registry_schema *schema = decoder_find(decoder, bytes);
     struct arena scratch = {0};
+    const struct record whole = record_edit_of(record, &scratch);
+    struct decoder_found found =
+        decoder_identify(decoder, &whole, part, &scratch);
     struct str json = STR_NULL;
     struct why why;
     struct str cell =
-        schema == NULL || decoder_json(schema, bytes, &scratch, &json, &why)
-            ? shown_cell(arena, bytes, bytes_max)
-            : arena_printf(arena, "%s %s", registry_type_name(schema->type),
+        found.schema == NULL ||
+                decoder_json(found.schema, found.bytes, &scratch, &json, &why)
+            ? shown_cell(arena, schema_part_of(&whole, part), bytes_max)
+            : arena_printf(arena, "%s %s",
+                           registry_type_name(found.schema->type),
                            shown_cell(arena, json, bytes_max).ptr);
 
     arena_reset(&scratch);
@@ -64,19 +68,9 @@ struct str shown_headers(struct arena *arena, const struct batch_record *record)
 void shown_record(struct json *row, const struct batch_record *record,
                   size_t bytes_max)
 {
-    struct record encoded = {.key = record->key,
-                             .value = record->value,
-                             .headers_count = record->headers_count,
-                             .headers = record->headers_encoded};
-    struct plugin_batch batch = {0};
     struct arena arena = {0};
-    struct record_iter iter;
+    const struct record encoded = record_edit_of(record, &arena);
 
-    if (record->headers != NULL) { /* a batch encodes the list of headers */
-        must(trial_batch(&arena, record, 1, &batch) == ERR_NONE);
-        record_iter_init(&iter, batch.header, batch.payload);
-        must(record_iter_next(&iter, &encoded));
-    }
     record_json_write_fields(row, &encoded, bytes_max);
     arena_reset(&arena);
 }
@@ -85,10 +79,10 @@ void shown_decoded(struct json *row, const struct decoder *decoder,
                    const struct batch_record *record, size_t bytes_max)
 {
     struct arena arena = {0};
-    struct record stored = {.key = record->key, .value = record->value};
-    struct record decoded = {.key = decoder_read(decoder, record->key, &arena),
-                             .value =
-                                 decoder_read(decoder, record->value, &arena)};
+    struct record stored = record_edit_of(record, &arena);
+    struct record decoded = {
+        .key = decoder_read(decoder, &stored, SCHEMA_KEY, &arena),
+        .value = decoder_read(decoder, &stored, SCHEMA_VALUE, &arena)};
 
     record_json_write_decoded(row, &stored, &decoded, bytes_max);
     arena_reset(&arena);
@@ -111,14 +105,15 @@ bool shown_needs_key_change(const struct decide *decide,
 void shown_placement(struct json *row, const struct decision *decision,
                      size_t bytes_max)
 {
-    JSON_ADD(row, JSON_NUMBER("line", decision->line),
-             JSON_BYTES("key", str_sub(decision->key.ptr,
-                                       MIN(decision->key.len, bytes_max))),
-             JSON_NUMBER("from", decision->from),
-             JSON_NUMBER("to", decision->to), JSON_WORD("error", decision->why),
-             JSON_IF(decision->fate != CHAIN_KEEP,
-                     JSON_WORD("verdict", chain_fate_name(decision->fate)),
-                     JSON_WORD("reason", decision->reason)));
+    JSON_ADD(
+        row, JSON_NUMBER("line", decision->line),
+        JSON_BYTES("key", str_sub(decision->given.key.ptr,
+                                  MIN(decision->given.key.len, bytes_max))),
+        JSON_NUMBER("from", decision->from), JSON_NUMBER("to", decision->to),
+        JSON_WORD("error", decision->why),
+        JSON_IF(decision->fate != CHAIN_KEEP,
+                JSON_WORD("verdict", chain_fate_name(decision->fate)),
+                JSON_WORD("reason", decision->reason)));
 }
 
 void shown_route(struct json *row, const struct decide *decide,

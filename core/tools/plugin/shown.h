@@ -15,8 +15,9 @@ enum {
 struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max);
 /* The same for a key or value. A registered one is shown as `AVRO {"a":1}`. */
 struct str shown_decoded_cell(struct arena *arena,
-                              const struct decoder *decoder, struct str bytes,
-                              size_t bytes_max);
+                              const struct decoder *decoder,
+                              const struct batch_record *record,
+                              enum schema_part part, size_t bytes_max);
 /* Encoded headers as a cell: "a=1, b=2". */
 struct str shown_headers(struct arena *arena,
                          const struct batch_record *record);

@@ -6,7 +6,7 @@
 void verdicts_add(struct verdicts *verdicts, const struct decision *decision)
 {
     verdicts->records++;
-    verdicts->sent_bytes += (int64_t)decision->value.len;
+    verdicts->sent_bytes += (int64_t)decision->given.value.len;
     verdicts->stored_bytes += (int64_t)decision->stored_bytes;
     verdicts->moved += decision->to != decision->from;
     for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {

@@ -33,7 +33,7 @@ struct import {
     size_t ignored_levels;
     struct tally kept_levels;
     struct tally without_metadata;
-    bool has_guids;
+    bool has_lost_guids;
 };
 
 static const char *import_plural(size_t count)
@@ -276,6 +276,33 @@ static bool import_has_metadata(const struct source_version *version)
     return false;
 }
 
+/* Whether the version has a guid that registry_find_guid() will not know. */
+static bool import_loses_guid(const struct source_version *version)
+{
+    enum { GUID_DIGITS = 2 * REGISTRY_GUID_BYTES, ID_DIGITS = 8 };
+    struct str guid = jsontree_member(version->tree, "guid")->text;
+    uint8_t hash[REGISTRY_GUID_BYTES];
+    char given[GUID_DIGITS + 1] = "";
+    char own[GUID_DIGITS + 1];
+    size_t count = 0;
+
+    for (size_t i = 0; i < guid.len && count < GUID_DIGITS; i++) {
+        if (guid.ptr[i] != '-') {
+            given[count++] = guid.ptr[i];
+        }
+    }
+    (void)snprintf(own, sizeof(own), "%08x", (unsigned)version->id);
+    if (count == 0 || strcmp(given + GUID_DIGITS - ID_DIGITS, own) == 0) {
+        return false; /* none, or that of another Tidemark */
+    }
+    registry_hash(jsontree_member(version->tree, "schema")->text,
+                  jsontree_member(version->tree, "references"), hash);
+    for (size_t i = 0; i < sizeof(hash); i++) {
+        (void)snprintf(own + 2 * i, 3, "%02x", hash[i]);
+    }
+    return strcmp(given, own) != 0;
+}
+
 /* Returns whether the version is live in the cluster afterwards. */
 static bool import_copy_version(struct import *im,
                                 struct source_version *version)
@@ -295,7 +322,7 @@ static bool import_copy_version(struct import *im,
     if (import_has_metadata(version)) {
         import_count(&im->without_metadata, name);
     }
-    im->has_guids |= jsontree_member(version->tree, "guid")->text.len > 0;
+    im->has_lost_guids |= import_loses_guid(version);
     if (is_deleted && !version->is_deleted) {
         print_warning(arena_printf(im->arena,
                                    "%s was deleted here, and stays deleted",
@@ -445,9 +472,10 @@ static void import_warn(const struct import *im)
                                    metadata->example.ptr)
                           .ptr);
     }
-    if (im->has_guids) {
+    if (im->has_lost_guids) {
         print_warning(
-            "guids were not copied: if your producers put them into headers "
+            "some guids were not copied: if your producers put them into "
+            "headers "
             "(HeaderSchemaIdSerializer, which is not the default), those "
             "records need the old registry");
     }

@@ -401,17 +401,19 @@ static void records_of_batch(sqlite3_context *context,
 }
 
 static int records_of_consumers(struct records_cursor *cursor,
-                                sqlite3_context *context, struct str value,
-                                bool is_key)
+                                sqlite3_context *context,
+                                const struct record *record, bool is_key)
 {
     struct records_decoded_place place = {.source = cursor->options->source,
                                           .broker_id = cursor->remote_id,
                                           .topic = cursor->topic,
                                           .partition = cursor->partition,
                                           .offset = cursor->row->offset,
+                                          .record = record,
                                           .is_key = is_key,
                                           .is_fetched = cursor->row ==
                                                         &cursor->fetch.row};
+    struct str value = STR_NULL;
 
     place.wants_times =
         cursor->options->watch != NULL && cursor->options->watch->wants_times;
@@ -470,10 +472,10 @@ static int records_of_record(struct records_cursor *cursor,
         break;
     case RECORDS_DECODED:
         records_note_read(cursor, "decoded");
-        return records_of_consumers(cursor, context, record->value, false);
+        return records_of_consumers(cursor, context, record, false);
     case RECORDS_DECODED_KEY:
         records_note_read(cursor, "decoded_key");
-        return records_of_consumers(cursor, context, record->key, true);
+        return records_of_consumers(cursor, context, record, true);
     default:
         records_headers(cursor, context, record);
         break;

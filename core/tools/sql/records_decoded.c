@@ -20,7 +20,7 @@ enum {
 
 struct records_decoded_value {
     int64_t offset;
-    struct str value;
+    struct record record;
 };
 
 /* A row of log.render */
@@ -125,7 +125,7 @@ static enum err decoded_unpack(struct records_decoded *decoded,
     while (record_iter_next(&iter, &record)) {
         decoded->values[decoded->values_count++] =
             (struct records_decoded_value){
-                header->base_offset + record.offset_delta, record.value};
+                header->base_offset + record.offset_delta, record};
     }
     return record_iter_finish(&iter);
 }
@@ -166,9 +166,9 @@ static int decoded_compare(const void *offset, const void *value)
     return (x > y) - (x < y);
 }
 
-/* Finds the value in the kept batches. */
+/* Finds the record in the kept batches. */
 static enum err decoded_search(struct records_decoded *decoded, int64_t offset,
-                               struct str *value, struct why *why)
+                               struct record *record, struct why *why)
 {
     const struct records_decoded_value *found = NULL;
     enum err err = decoded_enter(decoded, offset);
@@ -186,7 +186,7 @@ static enum err decoded_search(struct records_decoded *decoded, int64_t offset,
                        "retention or compaction has just deleted it: run the "
                        "query again");
     }
-    *value = found->value;
+    *record = found->record;
     return ERR_NONE;
 }
 
@@ -210,6 +210,7 @@ enum err records_decoded_find(struct records_decoded *decoded,
                               const struct records_decoded_place *place,
                               struct str *value, struct why *why)
 {
+    struct record record = *place->record;
     enum err err = ERR_NONE;
     bool is_rendered;
 
@@ -230,13 +231,18 @@ enum err records_decoded_find(struct records_decoded *decoded,
         err = decoded_load(decoded, place, why);
     }
     if (!err && is_rendered) {
-        err = decoded_search(decoded, place->offset, value, why);
+        err = decoded_search(decoded, place->offset, &record, why);
+    }
+    decoded->schemas.marks.wants_times = place->wants_times;
+    if (!err && place->is_key) {
+        record.value = STR_NULL;
+        *value = schema_lookup_decode(&decoded->schemas, &record).key;
+        decoded->schemas.marks = decoded->schemas.key_marks;
+    } else if (!err) {
+        record.key = STR_NULL;
+        *value = schema_lookup_decode(&decoded->schemas, &record).value;
     }
     if (!err) {
-        decoded->schemas.marks.wants_times = place->wants_times;
-        *value = schema_lookup_decode(&decoded->schemas,
-                                      &(struct record){.value = *value})
-                     .value;
         err = schema_lookup_check(&decoded->schemas, why);
     }
     if (err) {

@@ -35,14 +35,14 @@ struct records_decoded_place {
     const char *topic;
     int64_t partition;
     int64_t offset;
+    const struct record *record;
     bool is_key;      /* serializers do not change keys */
     bool wants_times; /* as in struct json_marks */
     bool is_fetched;  /* the serializers have run already */
 };
 
-/* value: the stored key or value; it becomes that of consumers, which is valid
- * until the next call. A value with a known schema id becomes JSON, and JSON
- * loses its prefix.
+/* Gives the consumers' key or value, which is valid until the next call. One
+ * with a known schema becomes JSON, and JSON loses its prefix.
  * Errors: ERR_NOT_FOUND (the record was deleted meanwhile), ERR_CORRUPT, and
  *         those of the source. */
 MUST_USE enum err

@@ -1,10 +1,13 @@
 """A mirror copies the schemas of a Tidemark with their ids."""
 import json
+import uuid
 
 import pytest
 
+import calls
 from clients import free_port
 from mirrors import Site, setting
+from records import batch
 from registries import AdminRegistry, body, record
 from secure import Secure, log_in
 from waiting import until
@@ -129,6 +132,21 @@ def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
     standby.registry.register("t-value", {**CHARGED, "doc": "again"})
     standby.run("produce", "t", "--encode", data='{"charged": 7}')
     assert standby.read("t")[1]["decoded"] == '{"charged":7}'
+
+
+def test_a_guid_never_names_another_schema_with_its_id(tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    assert standby.registry.register("t-value", CHARGED) == 1
+    for subject, schema in ("a", REFUNDED), ("b", record(paid="int")):
+        guid = uuid.UUID(main.registry.call(
+            "POST", f"/subjects/{subject}/versions", body(schema))["guid"])
+        with Connection(main.bootstrap) as raw:
+            calls.append(raw, "t", batch([b"\x54"], headers=[
+                [("__value_schema_id", b"\1" + guid.bytes)]]))
+    standby.reload(setting(main.bootstrap))
+    standby.mirrored("t", "schema id 1", state="copying", lag=0)
+    assert [row.get("decoded") for row in standby.read("t", 2)] == [
+        None, '{"paid":42}']
 
 
 def test_a_target_of_two_mirrors_has_the_conflicts_of_both(

@@ -1,5 +1,7 @@
 """tidemark schema import copies everything, or says that it did not."""
+import hashlib
 import json
+import uuid
 
 import pytest
 
@@ -265,10 +267,13 @@ def test_versions_are_copied_without_metadata_and_guids(site):
     source = Confluent()
     source.add("a", 1, metadata={"properties": {"confluent:version": "1"}})
     assert run(site, source)[1] == ""
+    source.add("b", 4, schema='"int"',
+               guid=str(uuid.UUID(bytes=hashlib.md5(b'"int"').digest())))
+    assert run(site, source)[1] == ""
     for number in 2, 3:  # only their metadata differs
         source.add("a", number, schema=source.schemas[1]["schema"], guid="g",
                    metadata={"properties": {"owner": str(number)}})
     metadata, guids = run(site, source)[1].splitlines()
     assert 'metadata of 2 versions, such as version 2 of "a"' in metadata
-    assert guids.startswith("warning: guids were not copied")
+    assert guids.startswith("warning: some guids were not copied")
     assert_same(site, source)

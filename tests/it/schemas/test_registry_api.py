@@ -39,7 +39,9 @@ def test_a_schema_is_served_by_id_and_by_version_after_a_kill(fresh):
     api = fresh.registry
     text = json.dumps(grown("A", 1), indent=2)
     assert api.get("/subjects") == api.get("/schemas") == []
-    first = {"subject": "a", "version": 1, "id": 1, "schema": text}
+    guid = "f65a5595-322c-31bd-2c93-922f00000001"  # stored records have it
+    first = {"subject": "a", "version": 1, "id": 1, "guid": guid,
+             "schema": text}
     assert api.call("POST", "/subjects/a/versions", {"schema": text}) == first
     assert api.register("a", grown("A", 2)) == 2
     assert api.register("b/c ü", grown("A", 1)) == 1
@@ -53,7 +55,8 @@ def test_a_schema_is_served_by_id_and_by_version_after_a_kill(fresh):
                     body(grown("A", 1))) == first
     assert api.get("/subjects/a/versions/-1")["id"] == 2
     assert api.get("/subjects/a/versions/latest/schema") == grown("A", 2)
-    assert api.get("/schemas/ids/1?subject=other") == {"schema": text}
+    assert api.get("/schemas/ids/1?subject=other") == {"guid": guid,
+                                                       "schema": text}
     assert api.request("GET", "/schemas/ids/1/schema") == (200, text.encode())
     assert api.get("/schemas/ids/1/subjects") == ["a", "b/c ü"]
     assert api.get("/schemas/ids/2/versions") == [

@@ -3,20 +3,13 @@
 The expected answers were read from the source of Confluent's registry.
 """
 import json
+import re
 
 import fastavro
 import pytest
 from confluent_kafka.schema_registry import (
     Metadata, MetadataProperties, Schema, SchemaRegistryClient,
-    SchemaRegistryError, ServerConfig, header_schema_id_serializer)
-from confluent_kafka.schema_registry.avro import (
-    AvroDeserializer,
-    AvroSerializer,
-)
-from confluent_kafka.serialization import (
-    SerializationContext,
-    SerializationError,
-)
+    ServerConfig)
 
 from registries import body, record, serving_registry
 
@@ -148,7 +141,7 @@ TABLE = [
 def test_each_parameter_has_its_effect(fixed, row):
     request, *content, expected = row
     status, text = fixed.request(*request.split(), *content)
-    answer = json.loads(text)
+    answer = json.loads(re.sub(rb'"guid":"[^"]*",', b"", text))
     assert (answer if status == 200 else answer["error_code"]) == expected
     assert fixed.get("/config/c") == {"compatibilityLevel": "FULL"}
 
@@ -167,20 +160,6 @@ def test_the_calls_of_confluent_kafka(fixed):
         assert client.register_schema("a", schema) == 1
         assert client.set_config("c", ServerConfig()) == {}
         assert client.get_compatibility("c") == "FULL"
-
-
-def test_ids_in_headers_fail_on_both_sides(api):
-    context = SerializationContext("guid", "value", {})
-    with SchemaRegistryClient({"url": api.url}) as client:
-        with pytest.raises(SerializationError, match="GUID is not set"):
-            AvroSerializer(
-                client,
-                '"int"',
-                conf={"schema.id.serializer": header_schema_id_serializer},
-            )(1, context)
-        context.headers["__value_schema_id"] = b"\1" * 17
-        with pytest.raises(SchemaRegistryError, match="ids in headers"):
-            AvroDeserializer(client)(b"\x0ahello", context)
 
 
 def test_a_stored_name_keeps_its_default_context(served, api, tmp_path):

@@ -20,6 +20,14 @@ local function text_of(schema, style)
     return format.render and format.render(schema.text, schema.form, style) or assert(schema.text)
 end
 
+---The guid that never changes. registry_find_guid() in metadata/model/registry_core.h reads it.
+---@param schema registry.Schema
+---@return string
+local function guid_of(schema)
+    local a, b, c, d, e = schema.fingerprint:match("^(........)(....)(....)(....)(....)")
+    return ("%s-%s-%s-%s-%s%08x"):format(a, b, c, d, e, schema.id)
+end
+
 ---A schema as the API shows it, with its version if one is given.
 ---@param request registry.Request
 ---@param version registry.Version?
@@ -29,6 +37,7 @@ function read.show(request, version, schema)
     schema = schema or assert(version and store.schema(version.id))
     local shown = {
         schema = request.flags.original and schema.text or text_of(schema, request.query.format),
+        guid = guid_of(schema),
         schemaType = schema.type ~= "AVRO" and schema.type or nil,
         references = schema.references and tm.json.decode(schema.references),
     }
@@ -165,12 +174,15 @@ function read.schema(request)
     return shown
 end
 
----No schema has a guid. Producers would then write values without an id, which masks, views and SQL cannot decode.
 ---@param request registry.Request
+---@return table
 function read.guid(request)
+    local digits = request.number:gsub("%-", "")
+    local id = #digits == 32 and not digits:find("%X") and store.id_of_guid((assert(tm.hex.decode(digits))))
+        or errors.raise(40403, "no schema has the guid %s: read this record with the registry that its producer used",
+            request.number)
     request.is_final = true
-    errors.raise(40403, "this registry does not support schema ids in headers (guids): read this record with the "
-        .. "registry that its producer used, and let producers write the id before the value, as they do by default")
+    return read.show(request, nil, store.schema(id))
 end
 
 ---@param request registry.Request

@@ -28,6 +28,7 @@
 ---@field NUMBER_END integer ids and versions are below it
 ---@field DEFAULTS string the subject that has the default level and mode
 ---@field schema fun(id: integer): registry.Schema?
+---@field id_of_guid fun(guid: string): integer? for its 16 bytes
 ---@field ids fun(fingerprint: string): integer[] ascending; only an import makes more than one
 ---@field referrers fun(part: string): integer[] the ids of the schemas whose references contain this text
 ---@field forms fun(least: integer, most: integer, ...: string): integer[] ids, by the size and parts of the form
