@@ -277,7 +277,7 @@ static bool probe_take_record(struct look_feed *feed,
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
     probe->side->calls += result.outcome == PROCESSOR_DONE;
-    unmatched_see_key(probe->side, &probe->decoder, input->record->key,
+    unmatched_see_key(probe->side, &probe->decoder, input->record,
                       probe->arena);
     probe_note_order(
         &probe->order, input,
@@ -342,8 +342,8 @@ static bool probe_take_row(struct look_feed *feed,
 
     if (!str_is_null(input->record->key)) {
         leaks_take_input(&probe->leaks, input->record);
-        unmatched_see_key(probe->side, &probe->loading->decoder,
-                          input->record->key, probe->arena);
+        unmatched_see_key(probe->side, &probe->loading->decoder, input->record,
+                          probe->arena);
         lookup_table_load(
             probe->loading,
             &(struct lookup_row){input->record->key, input->record->value,

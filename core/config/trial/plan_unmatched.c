@@ -42,15 +42,19 @@ static const char *unmatched_describe_scalar(struct str text)
 }
 
 void unmatched_see_key(struct unmatched_side *side,
-                       const struct decoder *decoder, struct str key,
-                       struct arena *arena)
+                       const struct decoder *decoder,
+                       const struct record *record, struct arena *arena)
 {
+    struct str key = record->key;
+    struct decoder_found found;
     struct key_name name;
 
     if (!str_is_null(side->shape) || str_is_null(key)) {
         return;
     }
-    name = key_name_read(decoder, key, arena);
+    found = decoder_identify(decoder, record, SCHEMA_KEY, arena);
+    name =
+        key_name_read(decoder, found.schema != NULL ? found.bytes : key, arena);
     side->is_composite = name.is_record && str_is_null(key_name_value(&name));
     side->is_single = !name.is_record;
     side->shape = name.is_record

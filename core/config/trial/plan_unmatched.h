@@ -20,8 +20,8 @@ struct unmatched_side {
 /* Notes the shape of the first key. It has the names of fields, but no value.
  */
 void unmatched_see_key(struct unmatched_side *side,
-                       const struct decoder *decoder, struct str key,
-                       struct arena *arena);
+                       const struct decoder *decoder,
+                       const struct record *record, struct arena *arena);
 
 struct unmatched_join {
     const struct unmatched_side *sources; /* two */
