@@ -27,8 +27,9 @@ static bool load(struct lookup_table *table, const struct row *rows, int count,
             return false;
         }
         lookup_table_load(
-            table, &(struct lookup_row){STR_LIT("k"), str_of(rows[*at].value),
-                                        partition, rows[*at].timestamp_ms});
+            table,
+            &(struct lookup_row){STR_LIT("k"), str_of(rows[*at].value),
+                                 partition, rows[*at].timestamp_ms, STR_NULL});
         ++*at;
     }
     return true;
