@@ -112,6 +112,17 @@ static struct decoder_found decoder_frame(const struct decoder *decoder,
     return found;
 }
 
+/* Avro without a prefix may begin with a zero byte too. */
+static bool decoder_has_likely_prefix(const struct decoder *decoder,
+                                      struct str bytes)
+{
+    struct str payload = registry_payload(bytes);
+
+    return registry_has_prefix(bytes) &&
+           ((payload.len > 0 && payload.ptr[0] == '{') ||
+            decoder_find(decoder, bytes) != NULL);
+}
+
 struct decoder_found decoder_identify(const struct decoder *decoder,
                                       const struct record *record,
                                       enum schema_part part,
@@ -123,12 +134,22 @@ struct decoder_found decoder_identify(const struct decoder *decoder,
                             : schema_header_find(record, part).value;
 
     if (!str_is_null(header)) {
-        return decoder_frame(decoder, header, bytes, arena);
+        bool has_prefix = decoder_has_likely_prefix(decoder, bytes);
+        struct decoder_found found =
+            decoder_frame(decoder, header, bytes, arena);
+        struct why why;
+
+        if (!has_prefix ||
+            (found.schema != NULL &&
+             decoder_check(found.schema, found.bytes, &why) == ERR_NONE)) {
+            return found;
+        }
     }
     return (struct decoder_found){.schema = registry_has_prefix(bytes)
                                                 ? decoder_find(decoder, bytes)
                                                 : NULL,
                                   .bytes = bytes,
+                                  .has_stale_header = !str_is_null(header),
                                   .payload = registry_payload(bytes)};
 }
 

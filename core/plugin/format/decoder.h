@@ -61,6 +61,7 @@ struct decoder_found {
     size_t added_bytes; /* that prefix, and Protobuf's indexes; 0: no header */
     struct str
         payload; /* the record's own bytes, behind a prefix that counts */
+    bool has_stale_header; /* it does not fit, so the prefix counts */
 };
 
 /* False: decoder_identify() would find no schema. For hot paths. */
@@ -74,7 +75,9 @@ static inline bool decoder_may_identify(const struct record *record,
 }
 
 /* The schema of a record's key or value. A header goes before a prefix, as in
- * Confluent's deserializers. Only a header takes memory from the arena. */
+ * Confluent's deserializers, unless the bytes do not fit it: programs often
+ * copy headers to records that they encode anew. Only a header takes memory
+ * from the arena. */
 struct decoder_found decoder_identify(const struct decoder *decoder,
                                       const struct record *record,
                                       enum schema_part part,

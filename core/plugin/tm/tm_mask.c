@@ -98,7 +98,7 @@ enum err tm_mask_push(lua_State *lua, const struct decoder_found *value,
                                      .is_hurried = true},
                              .why = why};
 
-    if (tm_schema_is_contested(lua, tm_check_str(lua, 1))) {
+    if (tm_schema_is_contested(lua, tm_check_str(lua, 1), value)) {
         return why_set(why, ERR_NOT_FOUND,
                        "its headers and prefix name several schemas: let the "
                        "producer write only one of them");

@@ -127,19 +127,16 @@ struct decoder_found tm_schema_find(lua_State *lua, struct str bytes)
     return schema_keep_legacy(lua, tm_schema_identify(lua, bytes));
 }
 
-bool tm_schema_is_contested(lua_State *lua, struct str bytes)
+bool tm_schema_is_contested(lua_State *lua, struct str bytes,
+                            const struct decoder_found *found)
 {
     const struct tm_schemas *own = &tm_host_of(lua)->schemas;
     enum schema_part part = SCHEMA_VALUE;
-    struct schema_header header;
 
-    if (!schema_find_part(own, bytes, &part)) {
-        return false;
-    }
-    header = schema_header_find(own->record, part);
-    return header.is_contested ||
-           (!str_is_null(header.value) &&
-            schema_fits(lua, decoder_find(&own->decoder, bytes), bytes));
+    return schema_find_part(own, bytes, &part) &&
+           (schema_header_find(own->record, part).is_contested ||
+            (found->added_bytes > 0 &&
+             schema_fits(lua, decoder_find(&own->decoder, bytes), bytes)));
 }
 
 void tm_schema_remove_stale(lua_State *lua, const struct record *before,
@@ -159,13 +156,9 @@ void tm_schema_remove_stale(lua_State *lua, const struct record *before,
             continue;
         }
         found = schema_identify(&tm_host_of(lua)->schemas, after, part);
-        if (found.added_bytes > 0 &&
-            (found.schema != NULL
-                 ? !schema_fits(lua, found.schema, found.bytes)
-                 : schema_fits(
-                       lua,
-                       decoder_find(&tm_host_of(lua)->schemas.decoder, bytes),
-                       bytes))) {
+        if (found.has_stale_header ||
+            (found.added_bytes > 0 && found.schema != NULL &&
+             !schema_fits(lua, found.schema, found.bytes))) {
             schema_header_remove(after, part, arena);
         }
     }

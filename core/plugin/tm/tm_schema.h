@@ -11,8 +11,10 @@ struct decoder_found tm_schema_identify(lua_State *lua, struct str bytes);
 /* The same for all but masks: a plugin with legacy fields sees no header. */
 struct decoder_found tm_schema_find(lua_State *lua, struct str bytes);
 /* Whether clients may disagree about the schema of these bytes: their record
- * has several headers for them, or they also fit the id of a prefix. */
-bool tm_schema_is_contested(lua_State *lua, struct str bytes);
+ * has several headers for them, or they fit both a header and a prefix.
+ * found: of tm_schema_identify(). */
+bool tm_schema_is_contested(lua_State *lua, struct str bytes,
+                            const struct decoder_found *found);
 /* For a script's copy of a record: removes the header of a changed key or value
  * that does not fit the header's schema. The headers may move to the arena.
  * spares_opaque: not for bytes that are neither JSON nor have a prefix. */

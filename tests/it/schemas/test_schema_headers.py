@@ -372,8 +372,8 @@ def test_doubtful_headers(one, topic):
             b"", one.user[:-1], b"\2" + one.user[1:], b"\1" * 17,
             b"\1" * 13 + one.user[13:], b"\1" + bytes(16)]),
         (prefixed, [(VALUE, None)], ADA, masked),
-        (prefixed, [one.user], None, None),
-        (prefixed, [b"\1" * 17], None, None),
+        (prefixed, [one.user], ADA, masked),
+        (prefixed, [b"\1" * 17], ADA, masked),
         (prefixed, [wide], base64.b64encode(prefixed).decode(), None),
         (text, [b"\1" * 17], ADA, masked),
         (text, [swapped, one.user], ADA, masked),
@@ -398,8 +398,7 @@ def test_doubtful_headers(one, topic):
                 wrong.append((at, row["offset"], shown))
     assert not wrong, str(wrong)
     marks = [str(row["headers"]) for row in one.consume(topic)]
-    assert [at for at, mark in enumerate(marks) if "several" in mark] == [
-        3, 12, 13, 14]
+    assert [at for at, mark in enumerate(marks) if "several" in mark] == [3, 14]
     assert "its header names no message" in marks[-1]
 
 
