@@ -12,7 +12,7 @@ local grouping = require "lib.grouping"
 -- The state has one entry for each key, "SOURCE,SOURCE KEY". It has a side for
 -- each source, in the order of their names, with a row for each waiting record.
 -- Equal keys with another text have their own entries, which an index lists.
--- The empty entry "=SOURCE,SOURCE" tells that there may be such indexes.
+-- The entry "=SOURCE,SOURCE" has the time until which there may be such indexes.
 --   ENTRY  1 if its timer has work; the lowest timestamp, the highest, and the
 --          lowest of an unmatched row; the last id; the numbers of rows; the
 --          sides; the spans
@@ -24,7 +24,7 @@ local grouping = require "lib.grouping"
 --   too, "WIDTH@NUMBER@SOURCE,SOURCE KEY". A new `within` begins a new span.
 -- * Beyond a few KiB, a row's record is in the entry "ID#NAME".
 local ENTRY, ROW, BODY, SPAN = "<BjjjjHHs4s4s4", "<jBjs4s4", "<s4s4", "<jjj"
-local WORK = ENTRY .. "jj"
+local WORK, FLAG = ENTRY .. "jj", "<Bj"
 local MARK_AT, INLINE_BYTES, INLINE_ROWS, WIDTH_MIN = 8, 4096, 32, 1000
 local WAITING_MAX, OUTPUT_BYTES_MAX, UNMATCHED_BYTES = 10000, 15 << 20, 4 << 20
 local TOO_MANY = 'the key %s has too many partners: %s. Join by a more specific \z
@@ -57,14 +57,15 @@ local function unpack_text(packed, at)
 end
 
 -- The parts that make a record whole again, beside its key. Most values equal
--- their JSON.
+-- their JSON. After "h", the key needs its header, which a pair does not have.
 ---@param record tidemark.Record
 ---@param json string
+---@param has_header boolean
 ---@return string
-local function pack_rest(record, json)
+local function pack_rest(record, json, has_header)
   local value = record.value
-  local parts = { pack("<j", record.timestamp),
-    value == json and "=" or "v" .. pack_text(value) }
+  local parts = { pack("<j", record.timestamp), has_header and "h" .. pack_text(value)
+    or value == json and "=" or "v" .. pack_text(value) }
   for _, header in ipairs(record:header_list()) do
     parts[#parts + 1] = pack_text(header[1]) .. pack_text(header[2])
   end
@@ -77,7 +78,7 @@ local function emit_unmatched(json, packed)
   local key, rest = unpack_text(packed, 1)
   local timestamp, form, after = unpack("<jc1", packed, rest)
   local value, headers = json, {} ---@type string|lightuserdata, table
-  if form == "v" then value, after = unpack_text(packed, after) end
+  if form ~= "=" then value, after = unpack_text(packed, after) end
   while after <= #packed do
     local header = {}
     header[1], after = unpack_text(packed, after)
@@ -111,7 +112,7 @@ local function refuse_key(key, reason)
 end
 
 -- The record of the present call.
-local own_key, own_time, own_json, own_rest, is_first, is_lower
+local own_key, own_time, own_json, own_rest, own_has_header, is_first, is_lower
 local first_key -- that of the first source in its pairs with the present entry
 local paired_bytes -- 0 until it has a partner
 
@@ -125,7 +126,11 @@ local function emit_pair(time, json, rest)
   local value = is_first and opening .. own_json .. middle .. json .. "}"
     or opening .. json .. middle .. own_json .. "}"
   rest = is_first and own_rest or rest
-  pair.key = (paths or rest == "") and first_key or unpack_text(rest, 1)
+  pair.key = first_key
+  if not paths and rest ~= "" then
+    local key, after = unpack_text(rest, 1)
+    if rest:sub(after + 8, after + 8) ~= "h" then pair.key = key end
+  end
   pair.value, pair.timestamp = value, time > own_time and time or own_time
   emit(pair)
   paired_bytes = paired_bytes + #value + #own_key + 64
@@ -190,7 +195,9 @@ end
 ---@return integer last_id
 local function append_row(name, side, last_id, record, is_alone)
   local json, rest, id = own_json, own_rest, 0
-  if is_alone then rest = pack_text(record.key) .. pack_rest(record, json) end
+  if is_alone then
+    rest = pack_text(record.key) .. pack_rest(record, json, own_has_header)
+  end
   if #side + #json + #rest > INLINE_BYTES then
     id, last_id = last_id + 1, last_id + 1
     set(id .. "#" .. name, pack(BODY, json, rest))
@@ -390,8 +397,13 @@ local plugin = {
     end
     own_key, own_time, own_json, paired_bytes = key, time, json, 0
     own_rest = is_first and bytes and pack_text(bytes) or ""
-    if name and not get(index_flag) then set(index_flag, "") end
-    if get(index_flag) then
+    own_has_header = not path and not bytes and key ~= record.key
+    local indexed = get(index_flag)
+    if name and (not indexed or select(2, unpack(FLAG, indexed)) <= time) then
+      indexed = pack(FLAG, 0, time + within + 1)
+      set(index_flag, indexed, time + within + 1)
+    end
+    if indexed then
       for _, other in ipairs((grouping.find_equal(index_prefix, key, name, time + 1))) do
         first_key = is_first and key or other
         visit(prefix .. other, nil, false)

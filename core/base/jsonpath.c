@@ -55,7 +55,7 @@ static struct jsonpath_step jsonpath_take_as(struct str *path, bool is_sql)
     }
     if (!is_good || step.name.len == 0 ||
         (step.is_bracketed && !jsonpath_skip(path, ']')) ||
-        !jsonpath_end_step(path)) {
+        (!jsonpath_end_step(path) && (is_sql || path->ptr[0] == '.'))) {
         step.name = STR_NULL;
     }
     return step;

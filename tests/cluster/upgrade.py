@@ -915,7 +915,13 @@ def test_a_released_partitioner_and_view_keep_their_fields(new_cluster,
         '{"a.b":"x"}': 3, '{"a":{"b":"x"}}': 2}
     assert op.values("v") == ['{"a":{"b":"x"}}']
     assert op.run("doctor").count("misses fields") == 2
-    assert "would go to another partition" in op.run("plan", code=2)
+    # The shipped plugin has new code, which alone switches nothing.
+    assert "would go to another partition" not in op.run("apply", "--yes")
+    assert op.run("doctor").count("misses fields") == 2
+    config = tmp_path / "config.lua"
+    assert "would go to another partition" in op.apply(
+        config.read_text().replace('"a.b"', """'"a.b"'"""))
+    assert op.run("doctor").count("misses fields") == 1
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

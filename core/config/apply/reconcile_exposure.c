@@ -17,17 +17,10 @@ struct exposure_watch {
     struct work work;
 };
 
-static struct exposure_side watch_take_side(const struct exposure_watch *watch)
-{
-    const struct state *state = controller_state(watch->options.controller);
-
-    return (struct exposure_side){dataflow_of(state, NULL, 0),
-                                  auth_ref(state->auth)};
-}
-
 /* A loop cannot load a stored processor, so the declared one tells its roles.
  */
-static void watch_note_keys(struct exposure_watch *watch)
+static void watch_note_keys(const struct exposure_watch *watch,
+                            struct dataflow *flow)
 {
     const struct settings *settings = watch->options.settings;
     const struct state *state = controller_state(watch->options.controller);
@@ -40,13 +33,22 @@ static void watch_note_keys(struct exposure_watch *watch)
 
         if (now != NULL && declared != NULL && declared->count > 0 &&
             str_eq(declared->items->spec.plugin, now->processor.plugin)) {
-            dataflow_note_keys(
-                &watch->after.flow,
-                &(struct dataflow_reads){.name = now->name,
+            dataflow_note_keys(flow, &(struct dataflow_reads){
+                                         .name = now->name,
                                          .plugin = declared->items,
                                          .options = now->processor.options});
         }
     }
+}
+
+static struct exposure_side watch_take_side(const struct exposure_watch *watch)
+{
+    const struct state *state = controller_state(watch->options.controller);
+    struct exposure_side side = {dataflow_of(state, NULL, 0),
+                                 auth_ref(state->auth)};
+
+    watch_note_keys(watch, &side.flow);
+    return side;
 }
 
 /* On a plugin thread, because many ACLs and views take long. */
@@ -88,7 +90,6 @@ static void watch_reconciled(void *arg, const struct reconcile_result *result)
     watch->result = *result;
     if (changes > 0) {
         watch->after = watch_take_side(watch);
-        watch_note_keys(watch);
     }
     watch->work = (struct work){.run = watch_compare,
                                 .done = watch_end,

@@ -136,8 +136,8 @@ static void trace_list(struct tracer *t, const struct trail *at)
         *t->end = listed;
         t->end = &listed->next;
     }
-    *listed = (struct trail){at->node, at->from, at->is_certain, is_in_key,
-                             listed->next};
+    *listed = (struct trail){at->node,  at->from,         at->is_certain,
+                             is_in_key, t->hidden->field, listed->next};
 }
 
 static void trace_stored(struct tracer *t, struct trail *at);

@@ -27,8 +27,9 @@ struct hidden {
 struct trail {
     const struct dataflow_node *node;
     const struct trail *from; /* NULL: the node is the origin */
-    bool is_certain; /* otherwise a processor or a queue's workers decide */
-    bool is_in_key;  /* otherwise the data is in the value */
+    bool is_certain;  /* otherwise a processor or a queue's workers decide */
+    bool is_in_key;   /* otherwise the data is in the value */
+    struct str field; /* its path there, which a join changes */
     const struct trail *next;
 };
 

@@ -200,7 +200,8 @@ static struct str hidden_key(const struct hidden *hidden, struct arena *arena)
 }
 
 /* Before the change, it notes that the reader gets the data. Afterwards, it
- * tells whether that is new, or has become certain. */
+ * tells whether that is new, or has become certain. A key always counts as
+ * new, because no mask can mend it. */
 static bool survey_is_new(struct survey *s, const struct secret *secret,
                           const struct trail *trail, struct str reader)
 {
@@ -214,8 +215,8 @@ static bool survey_is_new(struct survey *s, const struct secret *secret,
         (void)map_put(&s->known, key, (void *)(uintptr_t)trail);
     }
     arena_reset(&arena);
-    return s->before != NULL &&
-           (known == NULL || (trail->is_certain && !known->is_certain));
+    return s->before != NULL && (known == NULL || trail->is_in_key ||
+                                 (trail->is_certain && !known->is_certain));
 }
 
 /* Without ACLs, every client reads every topic. */
@@ -252,10 +253,10 @@ static void survey_trail(struct survey *s, const struct secret *secret,
     }
 }
 
-static bool trail_reaches(const struct trail *list, struct str name)
+static bool trail_reaches(const struct trail *list, const struct trail *old)
 {
-    while (list != NULL &&
-           (list->is_in_key || !str_eq(list->node->name, name))) {
+    while (list != NULL && (list->is_in_key != old->is_in_key ||
+                            !str_eq(list->node->name, old->node->name))) {
         list = list->next;
     }
     return list != NULL;
@@ -277,8 +278,9 @@ static void survey_old_copies(struct survey *s, const struct secret *secret,
         if (old->from != NULL && old->node->resource == RESOURCE_TOPIC &&
             old->node->is_stored && !secret_ignores(secret, old) &&
             (now == NULL ||
-             (now->is_stored && !dataflow_masks(now, hidden, true))) &&
-            !trail_reaches(trails, old->node->name)) {
+             (now->is_stored &&
+              (old->is_in_key || !dataflow_masks(now, hidden, true)))) &&
+            !trail_reaches(trails, old)) {
             survey_report(s, secret, old, STR_NULL);
         }
     }
@@ -404,6 +406,31 @@ static const char *trail_text(const struct trail *trail, struct arena *arena)
     return text;
 }
 
+/* The mask that the place needs. A processor decides about its own fields. */
+static const char *finding_mask(const struct finding *f, struct arena *arena)
+{
+    const struct trail *trail = f->trail;
+    struct str path = trail->field;
+    char *plain = arena_alloc(arena, path.len + 1);
+
+    if (f->secret.hidden.kind != HIDDEN_FIELD) {
+        return "the same mask";
+    }
+    if (str_eq(path, f->secret.hidden.field)) {
+        return trail->is_certain ||
+                       trail->from->node->resource != RESOURCE_PIPELINE
+                   ? "the same mask"
+                   : "the same mask, also for the fields that are made from "
+                     "it,";
+    }
+    for (size_t i = 0, bytes = 0; i < path.len; i++) {
+        if (path.ptr[i] != '"') { /* a mask takes no quotes */
+            plain[bytes++] = path.ptr[i];
+        }
+    }
+    return arena_printf(arena, "a mask for paths such as \"%s\",", plain).ptr;
+}
+
 static const char *finding_remedy(const struct survey *s,
                                   const struct finding *f, struct arena *arena)
 {
@@ -421,6 +448,10 @@ static const char *finding_remedy(const struct survey *s,
             ? arena_printf(arena, "deny them read on %s", place).ptr
             : "turn security on";
 
+    if (trail->is_in_key && f->readers.text == NULL) {
+        return "no mask hides a key, so delete its records, or keep readers "
+               "out";
+    }
     if (trail->is_in_key) {
         return arena_printf(arena,
                             "no mask hides a key, so %s, or let the pipeline "
@@ -440,9 +471,8 @@ static const char *finding_remedy(const struct survey *s,
         f->secret.hidden.kind == HIDDEN_BY_VIEW) {
         return first; /* a state takes no mask, and no mask replaces a view */
     }
-    return arena_printf(arena,
-                        "%s, or give %s the same mask with on = \"fetch\"%s",
-                        first, place,
+    return arena_printf(arena, "%s, or give %s %s with on = \"fetch\"%s", first,
+                        place, finding_mask(f, arena),
                         survey_enforces(s) && f->readers.text != NULL
                             ? ", whose `except` lists the intended readers"
                             : "")
@@ -467,12 +497,13 @@ static struct str finding_text(const struct survey *s, const struct finding *f,
         trail->from == NULL ? "its source" : trail_text(trail, arena);
 
     if (f->readers.text == NULL) {
-        return arena_printf(
-            arena,
-            "old records in %s %s %s (%s), and later grants get no warning: %s",
-            trail->node->name.ptr,
-            trail->is_certain ? "still show" : "may still show", data, path,
-            finding_remedy(s, f, arena));
+        return arena_printf(arena,
+                            "%sold records in %s %s %s (%s), and later grants "
+                            "get no warning: %s",
+                            trail->is_in_key ? "the keys of " : "",
+                            trail->node->name.ptr,
+                            trail->is_certain ? "still show" : "may still show",
+                            data, path, finding_remedy(s, f, arena));
     }
     return arena_printf(
         arena, "%s %s %s in %s%s (%s): %s", names_text(&f->readers, arena),

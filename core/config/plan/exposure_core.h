@@ -16,8 +16,8 @@ struct exposure_side {
     const struct auth *auth;
 };
 
-/* Keys are new unless dataflow_note_keys() was called for `before` too.
- * The warnings are in the arena, and are not escaped. */
+/* Call dataflow_note_keys() for both sides first. The warnings are in the
+ * arena, and are not escaped. */
 struct plan_warnings exposure_compare(const struct exposure_side *before,
                                       const struct exposure_side *after,
                                       struct arena *arena);

@@ -141,6 +141,29 @@ static struct str plan_explain_stranding(const struct pipeline *now,
     return STR_NULL;
 }
 
+/* Names a later pipeline that has closed the times of the repeated output. */
+static const char *plan_advise_readers(const struct plan_work *work,
+                                       const struct pipeline *wanted)
+{
+    const struct pipelines *all = work->input->state->topics.pipelines;
+
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
+        const struct pipeline *later = all->items[i];
+
+        for (int32_t j = 0;
+             pipeline_asks_late(later) && j < wanted->targets_count; j++) {
+            if (pipeline_has_source(later, wanted->targets[j])) {
+                return arena_printf(work->arena,
+                                    ". The pipeline %s reads that output, and "
+                                    "would take the repeated records as late",
+                                    later->name.ptr)
+                    .ptr;
+            }
+        }
+    }
+    return "";
+}
+
 void plan_warn_of_state(const struct plan_work *work, struct plan_item *item)
 {
     const struct settings_pipeline *wanted = item->pipeline.wanted;
@@ -158,8 +181,9 @@ void plan_warn_of_state(const struct plan_work *work, struct plan_item *item)
                       arena,
                       "its state was built %s. To process the sources again, "
                       "which repeats their output, apply this change with "
-                      "paused = true, run %s, and apply it without `paused`",
+                      "paused = true, run %s, and apply it without `paused`%s",
                       reason.ptr,
-                      pipeline_rewind_commands(wanted->pipeline, arena)));
+                      pipeline_rewind_commands(wanted->pipeline, arena),
+                      plan_advise_readers(work, wanted->pipeline)));
     }
 }

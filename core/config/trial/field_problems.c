@@ -233,15 +233,15 @@ static void review_take_trial(void *arg, const struct look_plugin *plugin,
                         STR_ARG(plugin->declared->spec.plugin))
                .ptr;
     if (plugin->asked.misses_as_legacy) {
-        review_add(
-            f,
-            arena_printf(f->arena,
-                         "%s misses fields of the latest records, "
-                         "because " FIELDS_LEGACY_CAUSE,
-                         name),
-            "to let it find them, change its script or its options, as "
-            "with '\"a.b\".c' for the path 'a.b.c'; `tidemark plan` then "
-            "shows the effect, and `tidemark apply` switches it");
+        review_add(f,
+                   arena_printf(f->arena,
+                                "%s misses fields of the latest records, "
+                                "because " FIELDS_LEGACY_CAUSE,
+                                name),
+                   "to let it find them, change one of its options, as with "
+                   "'\"a.b\".c' for the path 'a.b.c', or its script and its "
+                   "`version`; `tidemark plan` then shows the effect, and "
+                   "`tidemark apply` switches it");
         return;
     }
     for (size_t i = 0; i < plugin->asked.count; i++) {
@@ -283,18 +283,15 @@ static void review_check_views(struct field_review *f)
     }
 }
 
-/* Only f->flow has the keys, so only these are new to the comparison. */
+/* Without a change, the comparison finds only keys. */
 static void review_check_keys(struct field_review *f)
 {
-    const struct state *state = &f->look->state;
-    struct exposure_side before = {dataflow_of(state, NULL, 0), state->auth};
-    struct exposure_side after = {f->flow, state->auth};
-    struct plan_warnings found = exposure_compare(&before, &after, f->arena);
+    struct exposure_side side = {f->flow, f->look->state.auth};
+    struct plan_warnings found = exposure_compare(&side, &side, f->arena);
 
     for (size_t i = 0; i < found.count; i++) {
         review_add(f, found.texts[i], NULL);
     }
-    dataflow_fini(&before.flow);
 }
 
 static bool review_have_keys(const struct dataflow *flow)

@@ -5,6 +5,7 @@
 #include "config/trial/plan_look_private.h"
 
 #include "base/mem.h"
+#include "cluster/controller/plugin_attach_core.h"
 #include "io/loop/cluster_time.h"
 
 enum err plan_look_open(struct plan_look *look, const char *folder,
@@ -46,6 +47,7 @@ void plan_look_close(struct plan_look *look)
     registry_unref(look->registry);
     look->registry = NULL;
     state_fini(&look->state);
+    map_fini(&look->legacy);
     arena_reset(&look->arena);
 }
 
@@ -88,6 +90,30 @@ static void look_try_plugin(const struct plan_look *look,
     }
 }
 
+/* So that a trial reads fields as the plugin will. */
+static void look_note_legacy_fields(struct plan_look *look,
+                                    const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count; i++) {
+        const struct plan_plugin *pair = &item->chain[i];
+        uintptr_t address = (uintptr_t)pair->wanted;
+        char digest[PLUGIN_ATTACH_DIGEST_BYTES];
+
+        if (pair->source == NULL || pair->digest == NULL ||
+            !pair->attached->has_legacy_fields) {
+            continue;
+        }
+        plugin_attach_digest(pair->source->files, pair->source->files_count,
+                             digest);
+        if (attachment_spec_keeps_legacy_fields(
+                &pair->wanted->spec, pair->attached, look->state.plugins,
+                strcmp(digest, pair->digest) != 0)) {
+            (void)map_put(&look->legacy, str_sub(&address, sizeof(address)),
+                          look);
+        }
+    }
+}
+
 void plan_look_at(void *arg, struct plan_item *items, size_t count,
                   struct arena *arena)
 {
@@ -98,6 +124,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
             plan_item_has_lineup(&items[i])) {
             look_try_plugin(look, &items[i], arena);
         }
+        look_note_legacy_fields(look, &items[i]);
         plan_narrow_check(look, &items[i], arena);
         plan_slips_warn(look, &items[i], arena);
     }

@@ -44,6 +44,8 @@ struct plan_look {
     void (*watch_paths)(void *arg, const struct look_plugin *plugin,
                         int32_t records);
     void *watch_arg;
+    struct map
+        legacy; /* the addresses of declared plugins that keep those fields */
     struct arena arena;
 };
 

@@ -298,10 +298,11 @@ bool plan_stored_load(const struct plan_look *look,
                       const struct attachment *stored,
                       const struct topic *topic, struct arena *arena,
                       struct settings_plugin *out);
-/* Calls dataflow_note_keys() for each pipeline, as it is after the plan. */
+/* Calls dataflow_note_keys() for each pipeline, before and after the plan. */
 struct dataflow;
 void plan_stored_note_keys(const struct plan_look *look,
-                           const struct plan *plan, struct dataflow *after);
+                           const struct plan *plan, struct dataflow *before,
+                           struct dataflow *after);
 
 /* plan_trial.c: sets item->topic.trials of the serializers of used->topic. So
  * many items share the limits of reading. */

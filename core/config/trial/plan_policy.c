@@ -361,7 +361,7 @@ static void policy_warn_of_exposure(struct policy_look *own,
                                   rights.after};
     struct plan_warnings found;
 
-    plan_stored_note_keys(look, plan, &after.flow);
+    plan_stored_note_keys(look, plan, &before.flow, &after.flow);
     found = exposure_compare(&before, &after, &plan->arena);
     for (size_t i = 0; i < found.count; i++) {
         (void)policy_warn(own, found.texts[i]);

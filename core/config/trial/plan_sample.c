@@ -89,9 +89,13 @@ bool plan_sample_open(struct look_sample *sample,
 {
     struct plugin_spec spec = settings_plugin_spec(
         sample->look->settings, sample->context.topic, plugin, partitions);
+    uintptr_t address = (uintptr_t)plugin;
 
     spec.pipeline = sample->pipeline;
-    spec.has_legacy_fields |= sample->look->state.schema_version < FIELDS_LEVEL;
+    spec.has_legacy_fields |=
+        sample->look->state.schema_version < FIELDS_LEVEL ||
+        map_find(&sample->look->legacy, str_sub(&address, sizeof(address))) !=
+            NULL;
     out->look = sample->look;
     out->declared = plugin;
     out->words = plugin->spec.words;

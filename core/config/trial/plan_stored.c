@@ -50,7 +50,8 @@ static bool stored_has_masks(const struct dataflow *flow)
 }
 
 void plan_stored_note_keys(const struct plan_look *look,
-                           const struct plan *plan, struct dataflow *after)
+                           const struct plan *plan, struct dataflow *before,
+                           struct dataflow *after)
 {
     const struct pipelines *all = look->state.topics.pipelines;
     struct arena arena = {0};
@@ -73,8 +74,11 @@ void plan_stored_note_keys(const struct plan_look *look,
         const struct pipeline *now = all->items[i];
         struct settings_plugin plugin;
 
-        if (map_find(&changed, now->name) == NULL &&
-            plan_stored_load(look, &now->processor, NULL, &arena, &plugin)) {
+        if (!plan_stored_load(look, &now->processor, NULL, &arena, &plugin)) {
+            continue;
+        }
+        stored_note_keys(before, now->name, &plugin);
+        if (map_find(&changed, now->name) == NULL) {
             stored_note_keys(after, now->name, &plugin);
         }
     }

@@ -149,16 +149,6 @@ bool attachment_stage_find(struct str name, enum attachment_stage *out)
     return false;
 }
 
-bool attachment_keeps_legacy_fields(const struct attachment *next,
-                                    const struct attachment *before,
-                                    bool is_by_person)
-{
-    return before != NULL && before->has_legacy_fields &&
-           str_eq(next->plugin, before->plugin) &&
-           str_eq(next->options, before->options) &&
-           (next->generation == before->generation || !is_by_person);
-}
-
 bool attachment_is_same(const struct attachment *a, const struct attachment *b)
 {
     return a->stage == b->stage && str_eq(a->pattern, b->pattern) &&

@@ -120,12 +120,6 @@ const char *attachment_kind_name(enum attachment_stage stage);
 MUST_USE bool attachment_stage_find(struct str name,
                                     enum attachment_stage *out);
 
-/* Whether `next` gets the legacy fields of the attachment that it replaces. New
- * code keeps them only if no person has applied it, and so nobody has seen a
- * plan: a start replaces the shipped plugins. before: may be NULL. */
-bool attachment_keeps_legacy_fields(const struct attachment *next,
-                                    const struct attachment *before,
-                                    bool is_by_person);
 /* Whether they differ only in what the state sets: index, attached_at_ms and
  * has_legacy_fields. */
 bool attachment_is_same(const struct attachment *a, const struct attachment *b);

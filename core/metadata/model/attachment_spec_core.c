@@ -83,6 +83,23 @@ attachment_spec_copy(const struct attachment *attachment,
     return spec;
 }
 
+bool attachment_spec_keeps_legacy_fields(const struct attachment_spec *spec,
+                                         const struct attachment *before,
+                                         const struct plugin_sources *sources,
+                                         bool is_edit)
+{
+    const struct plugin_source *old;
+
+    if (before == NULL || !before->has_legacy_fields ||
+        !str_eq(spec->plugin, before->plugin) ||
+        !str_eq(spec->options, before->options)) {
+        return false;
+    }
+    old = plugin_sources_find(sources, before->plugin, before->generation);
+    return !is_edit || (old != NULL && spec->version.len > 0 &&
+                        str_eq(spec->version, old->version));
+}
+
 bool attachment_spec_matches(const struct attachment_spec *spec,
                              const struct attachment *attachment)
 {

@@ -68,6 +68,15 @@ struct attachment_spec attachment_spec_of(const struct attachment *attachment);
 struct attachment_spec
 attachment_spec_copy(const struct attachment *attachment,
                      const struct plugin_sources *sources, struct arena *arena);
+/* Whether the wanted plugin keeps the legacy fields of the one that it
+ * replaces. An upgrade brings new code for the shipped plugins. So new code
+ * ends them only if a person applies it, and it does not declare the same
+ * version. before: may be NULL. is_edit: the code differs, and a person applies
+ * it. */
+bool attachment_spec_keeps_legacy_fields(const struct attachment_spec *spec,
+                                         const struct attachment *before,
+                                         const struct plugin_sources *sources,
+                                         bool is_edit);
 /* Whether the attachment has the wanted plugin name, options and settings. Its
  * source may differ. */
 bool attachment_spec_matches(const struct attachment_spec *spec,

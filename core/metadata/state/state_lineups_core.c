@@ -109,8 +109,8 @@ static enum err state_read_items(struct state_step *step,
             if (attachment_is_same(&items[i], &before->items[j])) {
                 items[i] = before->items[j];
             }
-            items[i].has_legacy_fields |= attachment_keeps_legacy_fields(
-                &items[i], &before->items[j], !str_is_null(c->by.principal));
+            state_inherit_legacy_fields(step, &items[i], &before->items[j],
+                                        c->by.principal);
         }
     }
     return codecs <= 1 ? ERR_NONE

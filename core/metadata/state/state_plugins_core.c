@@ -2,6 +2,7 @@
  * and what went wrong in them. A part of state_core.c. */
 #include "base/must.h"
 #include "base/text.h"
+#include "metadata/model/attachment_spec_core.h"
 #include "metadata/state/state_private.h"
 
 static const enum attachment_stage state_partitioner_stages[] = {
@@ -225,6 +226,26 @@ static enum err state_read_attachment(struct state_step *step,
     return attachment_read_words(&words, out, why);
 }
 
+void state_inherit_legacy_fields(const struct state_step *step,
+                                 struct attachment *next,
+                                 const struct attachment *before,
+                                 struct str principal)
+{
+    const struct plugin_sources *all = step->state->plugins;
+    struct attachment_spec spec = attachment_spec_of(next);
+    const struct plugin_source *source =
+        before == NULL || str_is_null(next->plugin)
+            ? NULL
+            : plugin_sources_find(all, next->plugin, next->generation);
+
+    if (source != NULL) {
+        spec.version = source->version;
+        next->has_legacy_fields |= attachment_spec_keeps_legacy_fields(
+            &spec, before, all,
+            next->generation != before->generation && !str_is_null(principal));
+    }
+}
+
 void state_note_legacy_fields(struct state_step *step, struct str topic,
                               int32_t place, const struct attachment *a)
 {
@@ -247,8 +268,7 @@ static struct topic *state_store_partitioner(struct state_step *step,
         topic_partitioner_at(topic, attachment->stage);
     struct topic *old;
 
-    attachment->has_legacy_fields |= attachment_keeps_legacy_fields(
-        attachment, before, !str_is_null(by->principal));
+    state_inherit_legacy_fields(step, attachment, before, by->principal);
     old = topics_attach(&step->state->topics, topic, attachment, after);
     before = topic_partitioner_at(old, attachment->stage);
     rows_add(step->rows, ROW_ATTACHMENT_PUT);

@@ -254,6 +254,12 @@ enum err state_check_source(struct state_step *step,
 /* Adds the cells that an attachment has in every schema to the current row. */
 void state_attachment_cells(struct str topic, const struct attachment *a,
                             const struct author *by, struct rows *rows);
+/* Gives `next` the legacy fields of `before`, if it keeps them. before: may be
+ * NULL. principal: of the command; null for a start or SIGHUP. */
+void state_inherit_legacy_fields(const struct state_step *step,
+                                 struct attachment *next,
+                                 const struct attachment *before,
+                                 struct str principal);
 /* Completes the row of an attachment that was just written. */
 void state_note_legacy_fields(struct state_step *step, struct str topic,
                               int32_t place, const struct attachment *a);

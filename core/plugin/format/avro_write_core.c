@@ -99,7 +99,8 @@ static bool put_integer(struct avro_writer *w, const struct avro_type *type,
                                                false};
     const struct logical_type *logical = avro_logical_of(type);
     /* A default may stand for "no time". */
-    bool is_time = avro_is_time(type) && !w->is_default;
+    bool is_time =
+        avro_is_time(type) && !w->is_default && !w->e->takes_any_time;
     struct encoding *e = w->e;
     uint64_t bits;
 

@@ -123,6 +123,31 @@ static bool decoder_has_likely_prefix(const struct decoder *decoder,
             decoder_find(decoder, bytes) != NULL);
 }
 
+/* JSON can fit a binary schema by chance, but no encoder of that writes it. */
+static bool decoder_is_json_with_names(struct str bytes)
+{
+    struct jsonscan scan = {.at = bytes.ptr, .end = bytes.ptr + bytes.len};
+    struct jsonscan_value value;
+
+    return jsonscan_read(&scan, &value) && jsonscan_ends(&scan) &&
+           value.kind >= JSONSCAN_OBJECT &&
+           memchr(bytes.ptr, ':', bytes.len) != NULL;
+}
+
+/* Whether the bytes are not of the schema that their header names. */
+static bool decoder_is_stale(const struct decoder_found *found, bool has_prefix)
+{
+    struct why why;
+
+    if (found->schema == NULL) {
+        return has_prefix;
+    }
+    return has_prefix
+               ? decoder_check(found->schema, found->bytes, &why) != ERR_NONE
+               : found->schema->type != REGISTRY_JSON &&
+                     decoder_is_json_with_names(found->payload);
+}
+
 struct decoder_found decoder_identify(const struct decoder *decoder,
                                       const struct record *record,
                                       enum schema_part part,
@@ -137,11 +162,8 @@ struct decoder_found decoder_identify(const struct decoder *decoder,
         bool has_prefix = decoder_has_likely_prefix(decoder, bytes);
         struct decoder_found found =
             decoder_frame(decoder, header, bytes, arena);
-        struct why why;
 
-        if (!has_prefix ||
-            (found.schema != NULL &&
-             decoder_check(found.schema, found.bytes, &why) == ERR_NONE)) {
+        if (!decoder_is_stale(&found, has_prefix)) {
             return found;
         }
     }

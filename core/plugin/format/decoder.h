@@ -61,7 +61,7 @@ struct decoder_found {
     size_t added_bytes; /* that prefix, and Protobuf's indexes; 0: no header */
     struct str
         payload; /* the record's own bytes, behind a prefix that counts */
-    bool has_stale_header; /* it does not fit, so the prefix counts */
+    bool has_stale_header; /* the bytes do not fit it, so it is ignored */
 };
 
 /* False: decoder_identify() would find no schema. For hot paths. */

@@ -310,7 +310,9 @@ enum err encoder_write(const struct decoder *schemas,
         .registry = decoder_resolve_subject(schemas, options->subject, false),
         .options = options,
         .value = value,
-        .encoding = {.is_text = options->is_text, .why = &reason}};
+        .encoding = {.is_text = options->is_text,
+                     .takes_any_time = options->takes_any_time,
+                     .why = &reason}};
     int64_t revision = registry_revision(encoder.registry);
     enum err err;
 

@@ -22,6 +22,7 @@ struct encoder_options {
      * has. An empty cell is null, else an empty string, else the default. Only
      * for Avro and Protobuf. */
     bool is_text;
+    bool takes_any_time; /* for plugins with legacy fields */
     /* Optional. Runs before a schema is tried; it may fill in the value, and
      * may longjmp. ERR_INVALID says that the value does not fit. Without
      * plugin/host/validator.h here, any JSON fits a JSON Schema. */

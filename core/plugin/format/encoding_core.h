@@ -32,7 +32,8 @@ enum encoding_form {
 /* Start with the writer, is_text and why. */
 struct encoding {
     struct writer writer;
-    bool is_text;  /* see struct encoder_options */
+    bool is_text; /* these two: see struct encoder_options */
+    bool takes_any_time;
     bool is_quiet; /* a misfit needs no reason */
     enum encoding_form form;
     enum err fatal; /* ends the search for a branch */

@@ -187,7 +187,8 @@ bool protobuf_form_check(struct encoding *e, const struct logical_type *type,
     struct protobuf_entry entry;
     int64_t parts[NANOS + 1] = {0};
 
-    if (type->kind != LOGICAL_TIMESTAMP && type->kind != LOGICAL_DURATION) {
+    if (e->takes_any_time ||
+        (type->kind != LOGICAL_TIMESTAMP && type->kind != LOGICAL_DURATION)) {
         return true;
     }
     while (protobuf_scan_next(&scan, &entry)) {

@@ -106,6 +106,7 @@ struct plugin_manifest {
     bool is_for_views;
     bool nests_sources;
     bool reads_only_json;
+    bool reads_opaque; /* as in struct traits */
     bool needs_state;
     struct str name; /* that of the file, where it says none */
     struct str version;

@@ -615,6 +615,7 @@ void plugin_manifest_read(lua_State *lua, struct options *o,
                           "results vary with ",
                           out->needs.ptr);
     }
+    out->reads_opaque = traits_of_name(out->name).reads_opaque;
     lua_getfield(lua, -1, "json_only"); /* it may be inherited */
     out->reads_only_json =
         lua_toboolean(lua, -1) || traits_of_name(out->name).reads_only_json;

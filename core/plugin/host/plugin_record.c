@@ -357,8 +357,7 @@ static int plugin_record_opaque_depth(lua_State *lua)
     struct plugin *plugin = container_of(tm_host_of(lua), struct plugin, host);
     int depth = 1;
 
-    if (!str_eq(plugin_program_manifest(plugin->program)->name,
-                STR_LIT("by-field"))) {
+    if (!plugin_program_manifest(plugin->program)->reads_opaque) {
         return 0;
     }
     for (const char *at = luaL_optstring(lua, 2, ""); *at != '\0'; at++) {

@@ -151,7 +151,8 @@ struct traits traits_of_name(struct str plugin)
         return traits_of_redact(true);
     }
     return (struct traits){.reads_only_json =
-                               str_eq(plugin, STR_LIT("json-schema"))};
+                               str_eq(plugin, STR_LIT("json-schema")),
+                           .reads_opaque = str_eq(plugin, STR_LIT("by-field"))};
 }
 
 const char *traits_find_scalar_option(struct str plugin)

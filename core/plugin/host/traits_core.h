@@ -21,11 +21,12 @@ struct traits {
     bool is_guess;        /* its code only resembles that of redact */
     bool rewrites;        /* with tm.json.rewrite, so also Avro and Protobuf */
     bool reads_only_json; /* record:json() must not decode Avro or Protobuf */
+    bool reads_opaque;    /* nor the standard type at the end of its path */
 };
 
 /* Finds the first `hides` with a literal value in one file. */
 struct traits traits_read(struct str source);
-/* The traits of two shipped plugins, whose stored sources may be too old to
+/* The traits of three shipped plugins, whose stored sources may be too old to
  * state them. No other file knows a plugin by its name. */
 struct traits traits_of_name(struct str plugin);
 /* The option of a shipped plugin whose path must lead to one value; or NULL. */

@@ -325,23 +325,29 @@ static int luajson_push_failed(lua_State *lua)
     return 2;
 }
 
-/* Logs that a path with a root has a wildcard or a filter. */
+bool luajson_check_step(lua_State *lua, struct str path,
+                        struct jsonpath_step step)
+{
+    if (!str_is_null(step.name) &&
+        (step.is_quoted || !str_eq(step.name, STR_LIT("*")))) {
+        return true;
+    }
+    luaL_where(lua, 1);
+    tm_log_pitfall(lua,
+                   "%sthe path \"%.*s\" finds nothing: wildcards and filters "
+                   "are not supported; write a path such as \"items.0.id\"",
+                   lua_tostring(lua, -1), STR_ARG(path));
+    lua_pop(lua, 1);
+    return false;
+}
+
 static void luajson_check_steps(lua_State *lua, struct str path)
 {
-    for (struct str rest = jsonpath_steps(path); rest.len > 0;) {
-        struct jsonpath_step step = jsonpath_take(&rest);
+    struct str rest = jsonpath_steps(path);
+    bool is_good = true;
 
-        if (str_is_null(step.name) ||
-            (!step.is_quoted && str_eq(step.name, STR_LIT("*")))) {
-            luaL_where(lua, 1);
-            tm_log_pitfall(lua,
-                           "%sthe path \"%.*s\" finds nothing: wildcards and "
-                           "filters are not supported; write a path such as "
-                           "\"items.0.id\"",
-                           lua_tostring(lua, -1), STR_ARG(path));
-            lua_pop(lua, 1);
-            return;
-        }
+    while (is_good && rest.len > 0) {
+        is_good = luajson_check_step(lua, path, jsonpath_take(&rest));
     }
 }
 

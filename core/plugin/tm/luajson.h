@@ -37,6 +37,10 @@ bool luajson_is_hidden_mark(lua_State *lua, int index);
 /* Pushes a JSON string without its escapes. MAY_LJMP. */
 void luajson_push_text(lua_State *lua, const struct jsonscan_value *value);
 
+/* Whether a step of a path with a root can find something; else it logs why.
+ * MAY_LJMP. */
+bool luajson_check_step(lua_State *lua, struct str path,
+                        struct jsonpath_step step);
 /* jsonpath_find() for this plugin. It logs a path that can find nothing.
  * MAY_LJMP. */
 bool luajson_find(lua_State *lua, struct str text, struct str path,

@@ -142,27 +142,48 @@ static struct str tm_json_parent(struct str path, struct str *name)
     return str_sub(path.ptr, at == 0 ? 0 : at - 1);
 }
 
-/* The same for a path with a root. The name is null if it is malformed. */
-static struct str tm_json_rooted_parent(struct str path, struct str *name)
+/* The same for a path with a root. False: it names no single field. */
+static bool tm_json_split_rooted(lua_State *lua, struct str path,
+                                 struct str *parent, struct str *name)
 {
     struct str rest = jsonpath_steps(path);
-    size_t bytes;
 
     do {
-        bytes = path.len - rest.len;
-        *name = jsonpath_take(&rest).name;
-    } while (rest.len > 0 && !str_is_null(*name));
-    return str_sub(path.ptr, bytes - (path.ptr[bytes - 1] == '.'));
+        size_t bytes = path.len - rest.len;
+        struct jsonpath_step step = jsonpath_take(&rest);
+
+        if (!luajson_check_step(lua, path, step) ||
+            (tm_host_of(lua)->has_legacy_fields &&
+             memchr(step.name.ptr, '.', step.name.len) != NULL)) {
+            return false;
+        }
+        *parent = str_sub(path.ptr, bytes - (path.ptr[bytes - 1] == '.'));
+        *name = step.name;
+    } while (rest.len > 0);
+    return true;
 }
 
-/* Searches the text at the top. is_literal: brackets are parts of names. */
-static bool tm_json_find(lua_State *lua, struct str path, bool is_literal,
+enum tm_json_notation {
+    TM_JSON_PLAIN,
+    TM_JSON_LITERAL, /* brackets and "$" are parts of names */
+    TM_JSON_ROOTED,
+};
+
+/* Searches the text at the top. */
+static bool tm_json_find(lua_State *lua, struct str path,
+                         enum tm_json_notation notation,
                          struct jsonpath_search *out)
 {
     struct str text = tm_check_str(lua, -1);
 
-    return is_literal ? jsonscan_find(text, path, &out->value, &out->failed)
-                      : luajson_find(lua, text, path, out);
+    *out = (struct jsonpath_search){0};
+    if (notation == TM_JSON_ROOTED) {
+        jsonpath_search(out, text, path);
+        return !str_is_null(out->value.text);
+    }
+    return notation == TM_JSON_LITERAL
+               ? jsonscan_find(text, path, &out->value, &out->failed)
+               : luajson_find(lua, text, path, out);
 }
 
 /* The place of a field in the text that is edited. */
@@ -179,28 +200,34 @@ static bool tm_json_find_place(lua_State *lua, struct str path,
                                struct tm_json_place *out)
 {
     struct str text = tm_check_str(lua, -1);
-    bool has_root = path.len > 1 && jsonpath_has_root_in(text, path);
-    bool is_literal = !has_root && memchr(path.ptr, '[', path.len) != NULL;
-    struct str parent = has_root ? tm_json_rooted_parent(path, &out->name)
-                                 : tm_json_parent(path, &out->name);
-    struct jsonpath_search found = {0};
+    enum tm_json_notation notation = TM_JSON_PLAIN;
+    struct str parent = tm_json_parent(path, &out->name);
+    struct jsonpath_search found;
     bool is_found;
 
-    /* A search takes a path without a name for the whole text. */
-    if (!has_root && (out->name.len == 0 || path.ptr[0] == '.')) {
+    if (path.len > 1 && jsonpath_has_root_in(text, path)) {
+        notation = TM_JSON_ROOTED;
+        if (!tm_json_split_rooted(lua, path, &parent, &out->name)) {
+            return false;
+        }
+    } else if (out->name.len == 0 || path.ptr[0] == '.') {
+        /* A search takes a path without a name for the whole text. */
         luaL_error(lua, "a path neither begins nor ends with a dot, and is not "
                         "empty");
+    } else if (str_eq(path, STR_LIT("$")) ||
+               memchr(path.ptr, '[', path.len) != NULL) {
+        notation = TM_JSON_LITERAL;
     }
-    is_found = tm_json_find(lua, path, is_literal, &found);
+    is_found = tm_json_find(lua, path, notation, &found);
     out->value = is_found ? found.value : (struct jsonscan_value){0};
     if (is_found && found.parent != NULL) {
         struct jsonscan scan = {.at = found.parent, .end = text.ptr + text.len};
 
         return jsonscan_read(&scan, &out->in);
     }
-    is_found = tm_json_find(lua, parent, is_literal, &found);
+    is_found = tm_json_find(lua, parent, notation, &found);
     out->in = found.value;
-    return is_found && !str_is_null(out->name) &&
+    return is_found &&
            (out->in.kind == JSONSCAN_OBJECT || out->in.kind == JSONSCAN_ARRAY);
 }
 

@@ -2,6 +2,7 @@
 #include "plugin/tm/tm_schema.h"
 
 #include "base/registry.h"
+#include "base/text.h"
 #include "plugin/format/schema_cache.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/asked.h"
@@ -139,6 +140,17 @@ bool tm_schema_is_contested(lua_State *lua, struct str bytes,
              schema_fits(lua, decoder_find(&own->decoder, bytes), bytes)));
 }
 
+/* A short text such as "p1" often fits a binary schema by chance. */
+static bool schema_is_text(struct str bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++) {
+        if ((uint8_t)bytes.ptr[i] < ' ') {
+            return false;
+        }
+    }
+    return text_is_utf8(bytes);
+}
+
 void tm_schema_remove_stale(lua_State *lua, const struct record *before,
                             struct record *after, bool spares_opaque,
                             struct arena *arena)
@@ -158,7 +170,9 @@ void tm_schema_remove_stale(lua_State *lua, const struct record *before,
         found = schema_identify(&tm_host_of(lua)->schemas, after, part);
         if (found.has_stale_header ||
             (found.added_bytes > 0 && found.schema != NULL &&
-             !schema_fits(lua, found.schema, found.bytes))) {
+             (!schema_fits(lua, found.schema, found.bytes) ||
+              (part == SCHEMA_KEY && schema_is_binary(found.schema) &&
+               schema_is_text(bytes))))) {
             schema_header_remove(after, part, arena);
         }
     }

@@ -251,10 +251,11 @@ int tm_schema_encode(lua_State *lua)
 {
     struct tm_schemas *own = &tm_host_of(lua)->schemas;
     struct encode_call call = {.lua = lua, .arena = &own->encoding};
-    struct encoder_options options = {.subject =
-                                          tm_check_str(lua, ARGUMENT_SUBJECT),
-                                      .prepare = encode_prepare,
-                                      .arg = &call};
+    struct encoder_options options = {
+        .subject = tm_check_str(lua, ARGUMENT_SUBJECT),
+        .takes_any_time = tm_host_of(lua)->has_legacy_fields,
+        .prepare = encode_prepare,
+        .arg = &call};
     struct str bytes;
     struct why why;
 

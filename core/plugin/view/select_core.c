@@ -35,19 +35,66 @@ static bool select_covers(const struct select *select, struct str path)
     return false;
 }
 
+/* Sorts the paths, and removes those that others cover. */
+static struct select select_reduce(struct str *paths, size_t count)
+{
+    struct select select = {.paths = paths};
+
+    qsort(paths, count, sizeof(*paths), select_order);
+    for (size_t i = 0; i < count; i++) {
+        if (!select_covers(&select, paths[i])) {
+            paths[select.count++] = paths[i];
+        }
+    }
+    return select;
+}
+
+/* A walk follows one node for each member, and prefers a quoted name. So if
+ * `quoted` has "a.b".x, this returns "a.b".y for the path a.b.y; or else null.
+ */
+static struct str select_quote_alike(struct str quoted, struct str path,
+                                     struct arena *arena)
+{
+    const char *open = memchr(quoted.ptr, '"', quoted.len);
+    size_t start = open == NULL ? 0 : (size_t)(open - quoted.ptr);
+    const char *close =
+        open == NULL ? NULL : memchr(open + 1, '"', quoted.len - start - 1);
+    size_t end = close == NULL ? 0 : (size_t)(close - quoted.ptr) - 1;
+
+    if (close == NULL || path.len < end ||
+        memchr(open, '.', end - start + 1) == NULL ||
+        memcmp(path.ptr, quoted.ptr, start) != 0 ||
+        memcmp(path.ptr + start, open + 1, end - start) != 0 ||
+        (path.len > end && path.ptr[end] != '.')) {
+        return STR_NULL;
+    }
+    return arena_printf(arena, "%.*s%.*s", (int)end + 2, quoted.ptr,
+                        (int)(path.len - end), path.ptr + end);
+}
+
 struct select select_compile(const struct str *paths, size_t count,
                              struct arena *arena)
 {
-    struct str *sorted = arena_array(arena, count, sizeof(*sorted));
-    struct select select = {.paths = sorted};
+    struct str *own = arena_array(arena, count, sizeof(*own));
+    struct str *walked = arena_array(arena, 2 * count, sizeof(*walked));
+    struct select select =
+        select_reduce(memcpy(own, paths, count * sizeof(*own)), count);
+    struct select all;
 
-    memcpy(sorted, paths, count * sizeof(*sorted));
-    qsort(sorted, count, sizeof(*sorted), select_order);
-    for (size_t i = 0; i < count; i++) {
-        if (!select_covers(&select, sorted[i])) {
-            sorted[select.count++] = sorted[i];
-            (void)path_add(&select.tree, sorted[i], arena);
+    memcpy(walked, own, select.count * sizeof(*own));
+    count = select.count;
+    for (size_t i = 0; i < select.count; i++) {
+        struct str alike = STR_NULL;
+
+        for (size_t q = 0; str_is_null(alike) && q < select.count; q++) {
+            alike = select_quote_alike(own[q], own[i], arena);
         }
+        walked[count] = alike;
+        count += !str_is_null(alike);
+    }
+    all = select_reduce(walked, count);
+    for (size_t i = 0; i < all.count; i++) {
+        (void)path_add(&select.tree, walked[i], arena);
     }
     return select;
 }

@@ -4,6 +4,7 @@
 #include "base/jsonpath.h"
 #include "base/registry.h"
 #include "plugin/format/json_marks.h"
+#include "plugin/format/schema_header_core.h"
 #include "plugin/tm/key_name_core.h"
 
 /* Later records are only counted, so that a long search keeps its speed. */
@@ -98,10 +99,12 @@ static struct str where_miss_key(const struct where *where,
                                  struct arena *arena)
 {
     struct str key = in->fetched->key;
+    bool is_decoded = in->decoded->key.ptr != key.ptr;
+    bool is_registered =
+        is_decoded ||
+        !str_is_null(schema_header_find(in->fetched, SCHEMA_KEY).value);
 
-    for (size_t i = 0; registry_has_prefix(key) &&
-                       in->decoded->key.ptr != key.ptr && i < where->count;
-         i++) {
+    for (size_t i = 0; is_registered && i < where->count; i++) {
         const struct condition *c = &where->conditions[i];
         const struct condition list = {.values = c->values,
                                        .values_count = c->values_count};
@@ -112,8 +115,10 @@ static struct str where_miss_key(const struct where *where,
 
             name.is_registered = true;
             value = key_name_value(&name);
+            /* Avro without a prefix can look like another text. */
             if (!str_is_null(value) &&
-                condition_passes_bytes(&list, value, &where_miss_reader)) {
+                ((is_decoded && !registry_has_prefix(key)) ||
+                 condition_passes_bytes(&list, value, &where_miss_reader))) {
                 return value;
             }
         }

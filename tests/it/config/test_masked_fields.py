@@ -116,10 +116,12 @@ def test_a_masked_field_that_becomes_a_key_gets_a_warning(start_secure):  # noqa
     assert (f"User:bob {warning}out (a -> pipeline p -> out): no mask hides a "
             "key") in allow("bob", "out")
     assert f"User:bob {warning}out" in " ".join(secure.run("doctor").split())
-    assert "keys of" not in apply(config("{ 'join', by = 'id' }", a=source))
+    said = apply(config("{ 'join', by = 'id' }", a=source))
+    assert warning not in said
+    assert "the keys of old records in out still show the masked" in said
     assert f"User:bob {warning}out" in apply(
         config("{ 'window', by = 'patient' }", a=source, sources="'a'"))
-    assert "keys of" not in apply(config(a=masked(
+    assert warning not in apply(config(a=masked(
         "patient", exempt=f"{EXEMPT}, 'User:ann', 'User:bob'")))
 
 
@@ -134,7 +136,8 @@ def test_a_mask_of_a_part_of_a_name_hides_nothing(op):
         b = {{}}, out = %s }}
       pipelines = {{ p = {{ from = {{ "lab.a", "b" }}, to = "out",
         processor = "join" }} }}"""
-    assert "of lab.a in out (" in plan(op, text % masked("lab"), 2)
+    assert 'give out a mask for paths such as "lab.a.patient"' in plan(
+        op, text % masked("lab"), 2)
     assert "of lab.a in out (" not in plan(op, text % masked("lab.a"), 2)
 
 

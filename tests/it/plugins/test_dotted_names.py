@@ -130,3 +130,41 @@ def test_an_upgrade_moves_no_key_and_widens_no_view(tmp_path, start_broker):
     assert count_legacy() == 1
     assert results() == new
     assert doctor(op) == []
+
+
+def test_an_applied_script_switches_unless_it_keeps_its_version(
+        tmp_path, start_broker):
+    config = tmp_path / "broker.lua"
+    config.write_text("cluster = { max_feature_level = 10 }")
+    broker = start_broker(CONFIG=str(config))
+    op = Operator(tmp_path, broker.dir())
+    topics = """topics = { a = { partitioner = "plain" },
+      b = { serializers = "kept" }, c = { serializers = "raised" } }"""
+    script = "return { api = 1, version = '%s', on_produce = function() end }"
+
+    def legacy():
+        return {row["plugin"] for row in op.rows(
+            "sql", "select plugin from plugin_attachments where legacy_fields")}
+
+    op.apply(topics, plain="return function() end", kept=script % "1.0.0",
+             raised=script % "1.0.0")
+    config.write_text("")
+    broker.restart()
+    until(lambda: "legacy_fields" in op.run("sql", "select * from topics"))
+    assert legacy() == {"plain", "kept", "raised"}
+    op.apply(topics, plain="return function() end --", raised=script % "1.0.1",
+             kept=script % "1.0.0" + "--")
+    assert legacy() == {"kept"}
+
+
+@pytest.mark.parametrize("level,code", [(10, 0), (11, 1)])
+def test_only_an_older_plugin_encodes_any_time(tmp_path, start_broker, level,
+                                               code):
+    op = Operator(tmp_path, start_broker(
+        **{"cluster.max_feature_level": level}).dir())
+    op.apply("""schemas = { s = { schema =
+        '{"type":"long","logicalType":"timestamp-micros"}' } }
+      topics = { t = { serializers = "own" } }""", own="""return { api = 1,
+      on_produce = function()
+        return tm.schema.encode("s", math.maxinteger) end }""")
+    op.run("produce", "t", data="1\n", code=code)

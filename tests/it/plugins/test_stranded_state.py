@@ -93,3 +93,20 @@ def test_any_processor_can_name_the_options_of_its_state(op):
     op.status(state_keys=1)
     assert not plan(op, "'own', shape = 1, limit = 2")
     assert "another `shape`" in plan(op, "'own', shape = 2, limit = 1")
+
+
+def test_the_warning_names_a_later_window(op):
+    op.apply(config(JOIN) + """
+      topics.sums = {}
+      pipelines.add = { from = "out", to = "sums", processor = "window" }""")
+    op.send("a", '{"id":1}')
+    op.status(state_keys=1)
+    assert "The pipeline add reads that output" in plan(op, "'join'")
+
+
+def test_a_join_of_record_keys_leaves_no_state(op):
+    op.apply(config("'join', within = '1s', grace = '1s'"))
+    for topic in "ab":
+        op.send(topic, {"key": '{"id":1}', "value": "1", "timestamp": 1})
+    op.status(lag=0, state_keys=0)
+    assert not plan(op, JOIN)

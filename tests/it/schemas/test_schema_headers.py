@@ -361,6 +361,8 @@ def test_doubtful_headers(one, topic):
     proto = register(one, topic, 'syntax = "proto3"; message U '
                      "{ int32 n = 1; string email = 2; }", "PROTOBUF")
     prefixed, text = framed(user_id, ADA_AVRO), json.dumps(ADA).encode()
+    fits_text = register(one, topic, {"type": "fixed", "name": "T",
+                                      "size": len(text)})
     mail, masked = b"\x12\3ada", ADA | {"email": "***"}
     cases = [  # the value, its headers, as it is read, and behind a mask
         (ADA_AVRO, [one.user, one.user], ADA, masked),
@@ -377,6 +379,7 @@ def test_doubtful_headers(one, topic):
         (prefixed, [wide], base64.b64encode(prefixed).decode(), None),
         (text, [b"\1" * 17], ADA, masked),
         (text, [swapped, one.user], ADA, masked),
+        (text, [fits_text], ADA, masked),
         (mail, [proto + b"\0more"], {"n": 0, "email": "ada"},
          {"n": 0, "email": "***"}),
         (b"", [proto + b"\0"], {"n": 0, "email": ""}, ...),
@@ -454,3 +457,38 @@ def test_a_guid_survives_a_deletion_and_another_spelling(one, topic):
         one.registry.get(guid, 40403)
     register(one, topic, json.dumps(schema, indent=2))
     assert one.registry.get(guids[0])["guid"] == answer["guid"]
+
+
+def test_where_and_a_waiting_row_of_join_take_the_key_by_its_value(one, topic):
+    """In Avro, the id 26 has the byte of the text "4"."""
+    named = register(one, f"{topic}-key", record("Key", id="long"))
+    a, b, out, alone = (f"{topic}.{name}" for name in ("a", "b", "o", "u"))
+    one.op.apply(f"""topics = {{ ["{a}"] = {{ partitions = 1 }}, ["{b}"] = {{}},
+        ["{out}"] = {{}}, ["{alone}"] = {{}} }}
+      pipelines = {{ {topic} = {{ from = {{ "{a}", "{b}" }},
+        to = {{ "{out}", "{alone}" }},
+        processor = {{ "join", unmatched = "{alone}" }} }} }}""")
+    for n in 4, 26:
+        one.op.send(a, {"key_base64": base64.b64encode(bytes([2 * n])).decode(),
+                        "value": str(n), "headers": [{
+                            "name": KEY, "value_base64":
+                            base64.b64encode(named).decode()}]})
+    for n in "4", "26":
+        assert [row["value"] for row in one.op.rows(
+            "consume", a, "--to", "end", "--where", f"key={n}")] == [n]
+    one.op.status(topic, lag=0)
+    one.op.send(b, {"key": "26", "value": "0"})
+    assert [row["key"] for row in one.op.read(out, 1)] == ['{"id":26}']
+
+
+def test_a_new_key_of_text_loses_the_header_that_it_happens_to_fit(one, topic):
+    named = register(one, f"{topic}-key", 'syntax = "proto3"; '
+                     "message K { int32 id = 1; }", "PROTOBUF") + b"\0"
+    one.op.apply(f"""topics = {{ {topic} = {{ partitions = 1 }},
+        {topic}_out = {{}} }}
+      pipelines = {{ {topic}_p = {{ from = "{topic}", to = "{topic}_out",
+        processor = inline [[return {{ api = 2, on_record = function()
+          tm.emit {{ key = "p1", value = "1" }} end }}]] }} }}""")
+    send(one, topic, b"1", (KEY, named), key=b"\x08\1")
+    [row] = one.op.read(f"{topic}_out", 1)
+    assert (row["key"], row["headers"]) == ("p1", [])

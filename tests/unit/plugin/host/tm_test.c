@@ -145,6 +145,12 @@ static void json_edit_keeps_what_it_does_not_touch(void **state)
         "edit({ set = { b = tm.NULL } },\n"
         "  '{ \"z\": 1.00, \"a\": \"x\", \"l\": [1, 2, 3],\"b\":null }')",
         "assert(tm.json.edit('{}', { set = { b = 1 } }) == '{\"b\":1}')",
+        "assert(tm.json.edit('{}', { remove = { '$' } }) == '{}')",
+        "assert(tm.json.edit('{}', { set = { ['$'] = 1 } }) == '{\"$\":1}')",
+        "local odd = '{\"$.a[0]\":1,\"a\":[]}'\n"
+        "assert(tm.json.edit(odd, { remove = { '$.a[0]' } }) == odd)",
+        "assert(not pcall(tm.json.edit, '{}', { set = { ['$.*'] = 1 } }))",
+        "assert(tm.json.edit('{\"a.b\":1}', { remove = { 'a.b' } }) == '{}')",
     };
     static const struct refused refused[] = {
         {"tm.json.edit('{}', { sett = {} })", "not \"sett\""},
