@@ -4,7 +4,6 @@
 #include "base/array.h"
 #include "plugin/format/convert_core.h"
 #include "plugin/format/protobuf_wire_core.h"
-#include <ctype.h>
 
 #define FORM_DURATION_SECONDS_MAX INT64_C(315576000000)
 
@@ -96,10 +95,12 @@ static bool form_field_mask(struct encoding *e, struct str text,
             begin = at;
             continue;
         }
-        if (isupper((unsigned char)text.ptr[i])) {
+        if (text.ptr[i] >= 'A' && text.ptr[i] <= 'Z') {
             *at++ = '_';
+            *at++ = (char)(text.ptr[i] - 'A' + 'a');
+        } else {
+            *at++ = text.ptr[i];
         }
-        *at++ = (char)tolower((unsigned char)text.ptr[i]);
     }
     paths.count = (uint32_t)count;
     form_add(e, out, "paths", paths);

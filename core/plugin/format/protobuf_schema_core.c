@@ -7,7 +7,6 @@
 
 #include "plugin/format/protobuf_standard_core.h"
 #include "plugin/format/protobuf_wire_core.h"
-#include <ctype.h>
 #include <stdlib.h>
 
 /* Field numbers of descriptor.proto. */
@@ -547,7 +546,9 @@ bool protobuf_schema_is_camel_case(const struct protobuf_field *field,
     for (size_t i = 0; i < name.len; i++) {
         int c = (unsigned char)name.ptr[i];
 
-        c = i > 0 && name.ptr[i - 1] == '_' ? toupper(c) : c;
+        if (i > 0 && name.ptr[i - 1] == '_' && c >= 'a' && c <= 'z') {
+            c += 'A' - 'a';
+        }
         if (c != '_' && (count == camel.len || camel.ptr[count] != c)) {
             return false;
         }

@@ -55,7 +55,8 @@ function fieldViewer(record, name, title) {
   if (!field) return toolbar(h("h3", title), h("span.faint", name === "key" ? "null" : "null (a tombstone)"));
   const decoded = decodedOf(record, name);
   const { text } = decoded ?? field;
-  const id = record.headers.some((header) => header.name === `__${name}_schema_id`) ? 0 : schemaIdOf(field);
+  const isNamed = record.headers.some((/** @type {Row} */ header) => header.name === `__${name}_schema_id`);
+  const id = isNamed ? 0 : schemaIdOf(field);
   const forms = [...(decoded || isJson(text) ? [["json", "JSON"]] : []), ["text", "Text"], ["hex", "Hex"]];
   const body = h("div.record-field");
   let form = text === null ? "hex" : forms[0][0];
