@@ -130,23 +130,29 @@ static const struct path_node *path_find_dotted(const struct path_node *node,
     return node;
 }
 
-static const struct path_node *path_find_member(const struct path_node *node,
-                                                struct path_level *level,
-                                                struct str name)
+/* It runs for each member of a value, and most are on no path. */
+__attribute__((always_inline)) static inline const struct path_node *
+path_find_member(const struct path_node *node, struct path_level *level,
+                 struct str name)
 {
     bool may_span = false;
 
     for (const struct path_node *child = node->children; child != NULL;
          child = child->next) {
-        if (name.len > child->name.len) {
-            may_span |= name.ptr[child->name.len] == '.';
-        } else if (str_eq(child->name, name)) {
+        size_t bytes = child->name.len;
+
+        if (name.len == bytes &&
+            memcmp(name.ptr, child->name.ptr, bytes) == 0) {
             level->is_dotted = child->has_dot;
             return child;
         }
+        may_span |= name.len > bytes && name.ptr[bytes] == '.';
+    }
+    if (!may_span) {
+        return NULL;
     }
     level->is_dotted = true;
-    return may_span ? path_find_dotted(node, name) : NULL;
+    return path_find_dotted(node, name);
 }
 
 /* A name that does not fit is cut to a length that no path has. */

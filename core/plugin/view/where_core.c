@@ -202,6 +202,17 @@ static bool where_field_passes(struct where_walk *walk,
     return true;
 }
 
+/* Tests the next value, into which no path leads. */
+static inline bool where_visit_end(struct where_walk *walk,
+                                   const struct path_node *node)
+{
+    struct jsonscan_value value;
+
+    return jsonscan_read(&walk->scan, &value) &&
+           (value.kind == JSONSCAN_NULL ||
+            where_field_passes(walk, node, &value));
+}
+
 /* Tests the next value and the paths into it, apart from names with dots. */
 // NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
 static bool where_visit(struct where_walk *walk, const struct path_node *node)
@@ -212,13 +223,11 @@ static bool where_visit(struct where_walk *walk, const struct path_node *node)
     struct jsonscan_value value;
     const char *bracket;
 
-    if (node->children == NULL || !jsonscan_enter(scan, &level.json)) {
-        if (!jsonscan_read(scan, &value) ||
-            (node->children != NULL && scan->depth == 0)) {
+    if (!jsonscan_enter(scan, &level.json)) {
+        if (!jsonscan_read(scan, &value) || scan->depth == 0) {
             return false;
         }
-        walk->saw_misfit |=
-            value.kind != JSONSCAN_NULL && node->children != NULL;
+        walk->saw_misfit |= value.kind != JSONSCAN_NULL;
         return value.kind == JSONSCAN_NULL ||
                where_field_passes(walk, node, &value);
     }
@@ -230,9 +239,11 @@ static bool where_visit(struct where_walk *walk, const struct path_node *node)
     }
     bracket = scan->at - 1;
     while ((child = path_next(scan, node, &level)) != NULL) {
-        walk->saw_dot |= level.is_dotted;
-        if (level.is_dotted ? !jsonscan_read(scan, &value)
-                            : !where_visit(walk, child)) {
+        if (level.is_dotted) {
+            walk->saw_dot = true;
+            (void)jsonscan_read(scan, &value);
+        } else if (!(child->children == NULL ? where_visit_end(walk, child)
+                                             : where_visit(walk, child))) {
             return false;
         }
     }
