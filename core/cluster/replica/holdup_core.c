@@ -3,7 +3,7 @@
 
 struct holdup holdup_judge(const struct holdup_facts *facts, int64_t now_ms)
 {
-    struct holdup holdup = {HOLDUP_NONE};
+    struct holdup holdup = {0};
 
     if (facts->uncommitted_ms != 0) {
         holdup.cause = HOLDUP_UNCOMMITTED;

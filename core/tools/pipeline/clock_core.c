@@ -136,7 +136,7 @@ void clock_note_fetch(struct clock_partition *part,
 {
     struct holdup holdup = writers->are_awaited
                                ? clock_judge_holdup(part, writers, fetch)
-                               : (struct holdup){HOLDUP_NONE};
+                               : (struct holdup){0};
     bool is_refused = holdup_is_refusal(holdup.cause);
 
     part->cause = holdup.cause;
