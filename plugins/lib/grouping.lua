@@ -70,7 +70,8 @@ function grouping.key_of(record, path)
     return text, nil, name_of(key, text), has_prefix and key or nil
   end
   if first ~= 0 and first ~= 123 then return key end -- neither an id nor "{"
-  if first == 0 and #key == 8 then return key end -- more likely a 64-bit number
+  -- This is more likely a small 64-bit number than one letter with an unknown id.
+  if #key == 8 and unpack(">i4", key) == 0 then return key end
   return key, nil, name_of(key, key)
 end
 

@@ -304,3 +304,12 @@ def test_where_finds_a_registered_key_by_its_value(mixed):
 def test_a_view_refuses_the_fields_of_a_key(case):
     assert "only `consume --where`" in case.run("""views = { v = {
       from = "T.a", where = { ["key.id"] = 7 } } }""", code=1)
+
+
+def test_two_numbers_that_look_like_a_letter_with_an_id_differ(case):
+    case.apply("""pipelines.P = { from = "T.a", to = "T.out",
+      processor = { "window", size = "1s", grace = "1m" } }""")
+    for schema_id in 0, 255:
+        case.put("a", framed(schema_id, b'"A"'))
+    assert [json.loads(row["value"])["count"]
+            for row in case.output(2)] == [1, 1]
