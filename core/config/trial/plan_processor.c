@@ -63,7 +63,7 @@ struct probe {
     struct unmatched_side lookup_sides[PIPELINE_LOOKUPS_MAX];
     struct unmatched_side *side; /* of the topic that is being read */
     struct decoder decoder;      /* the same */
-    struct store *state;
+    struct state_store *state;
     size_t state_bytes_max; /* with the shares of the sources so far */
     struct leaks leaks;
     struct probe_order order;

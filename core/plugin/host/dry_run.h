@@ -10,7 +10,7 @@ enum { DRY_RUN_LOOKUPS_MAX = 8 };
 /* Zero is closed. It must not move while it is open. */
 struct dry_run {
     struct processor *processor;
-    struct store *state;
+    struct state_store *state;
     struct plugin_context context;
     /* The owner may name and fill them. */
     struct processor_lookup lookups[DRY_RUN_LOOKUPS_MAX];

@@ -221,7 +221,7 @@ static enum processor_outcome processor_attempt(struct processor *processor)
 {
     struct plugin *plugin = processor->plugin;
     struct tm_call *call = &processor->call;
-    struct store *state = call->options.state;
+    struct state_store *state = call->options.state;
     enum err err;
 
     processor_reset_call(processor);
@@ -319,7 +319,7 @@ struct processor_result processor_on_record(struct processor *processor,
 struct processor_result processor_on_due(struct processor *processor,
                                          int64_t now_ms)
 {
-    struct store *state = processor->call.options.state;
+    struct state_store *state = processor->call.options.state;
 
     must(store_first_due(state, &processor->call.due));
     store_advance(state, store_add_ms(processor->call.due.due_ms,

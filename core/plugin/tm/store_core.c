@@ -33,7 +33,7 @@ struct store_node {
     char bytes[]; /* the key, then the value */
 };
 
-struct store {
+struct state_store {
     struct store_node **buckets;
     size_t buckets_count; /* a power of two */
     size_t nodes_count;   /* with deleted keys */
@@ -84,7 +84,7 @@ static bool store_has_lower_key(struct heap_node *a, struct heap_node *b)
                    store_key(container_of(b, struct store_node, due))) < 0;
 }
 
-static void store_resize(struct store *store, size_t count)
+static void store_resize(struct state_store *store, size_t count)
 {
     struct store_node **buckets =
         mem_zalloc(count * sizeof(struct store_node *));
@@ -105,7 +105,7 @@ static void store_resize(struct store *store, size_t count)
 
 /* Resizing a large table takes longer than a script may run. So it waits for
  * store_keep(), unless the script itself has doubled the store. */
-static void store_grow(struct store *store)
+static void store_grow(struct state_store *store)
 {
     if (store->nodes_count >
         store->buckets_count * (store->has_begun ? 2 : 1)) {
@@ -113,9 +113,9 @@ static void store_grow(struct store *store)
     }
 }
 
-struct store *store_new(void)
+struct state_store *store_new(void)
 {
-    struct store *store = MEM_NEW(struct store);
+    struct state_store *store = MEM_NEW(struct state_store);
 
     store->timers.breaks_tie = store_has_lower_key;
     list_init(&store->changed);
@@ -136,7 +136,7 @@ static void store_free_chain(struct store_node *node)
     }
 }
 
-void store_free(struct store *store)
+void store_free(struct state_store *store)
 {
     if (store == NULL) {
         return;
@@ -152,8 +152,8 @@ void store_free(struct store *store)
 }
 
 /* The pointer to the key's node, or the NULL at the end of its bucket. */
-static struct store_node **store_find(const struct store *store, struct str key,
-                                      uint32_t hash)
+static struct store_node **store_find(const struct state_store *store,
+                                      struct str key, uint32_t hash)
 {
     struct store_node **at = &store->buckets[hash & (store->buckets_count - 1)];
 
@@ -165,7 +165,7 @@ static struct store_node **store_find(const struct store *store, struct str key,
 }
 
 /* Adds a node whose key is not in the table. */
-static void store_insert(struct store *store, struct store_node *node)
+static void store_insert(struct state_store *store, struct store_node *node)
 {
     struct store_node **bucket =
         &store->buckets[node->hash & (store->buckets_count - 1)];
@@ -187,7 +187,7 @@ static void store_insert(struct store *store, struct store_node *node)
 
 /* Takes the node with the same key as `like` out of the table, but not out of
  * its list. Returns it, or NULL. */
-static struct store_node *store_remove(struct store *store,
+static struct store_node *store_remove(struct state_store *store,
                                        const struct store_node *like)
 {
     struct store_node **at = store_find(store, store_key(like), like->hash);
@@ -235,7 +235,7 @@ static struct store_node *store_new_node(const struct store_entry *entry)
     return node;
 }
 
-void store_load(struct store *store, const struct store_entry *entry)
+void store_load(struct state_store *store, const struct store_entry *entry)
 {
     struct store_node *node = store_new_node(entry);
 
@@ -249,7 +249,7 @@ void store_load(struct store *store, const struct store_entry *entry)
     store_grow(store);
 }
 
-void store_set(struct store *store, const struct store_entry *entry)
+void store_set(struct state_store *store, const struct store_entry *entry)
 {
     struct store_node *node = store_new_node(entry);
     struct store_node *old = store_remove(store, node);
@@ -273,8 +273,8 @@ void store_set(struct store *store, const struct store_entry *entry)
     store_grow(store);
 }
 
-bool store_get(const struct store *store, struct str key,
-               struct store_entry *out)
+bool store_lookup(const struct state_store *store, struct str key,
+                  struct store_entry *out)
 {
     const struct store_node *node =
         *store_find(store, key, (uint32_t)map_hash(key));
@@ -286,13 +286,13 @@ bool store_get(const struct store *store, struct str key,
     return true;
 }
 
-void store_begin(struct store *store)
+void store_begin(struct state_store *store)
 {
     must(!store->has_begun);
     store->has_begun = true;
 }
 
-void store_keep(struct store *store)
+void store_keep(struct state_store *store)
 {
     store_free_chain(store->replaced);
     store->replaced = NULL;
@@ -305,7 +305,7 @@ void store_keep(struct store *store)
     store_grow(store);
 }
 
-void store_rollback(struct store *store)
+void store_rollback(struct state_store *store)
 {
     list_each_safe(link, &store->tentative)
     {
@@ -321,7 +321,7 @@ void store_rollback(struct store *store)
     store->has_begun = false;
 }
 
-bool store_take_change(struct store *store, struct store_entry *out)
+bool store_take_change(struct state_store *store, struct store_entry *out)
 {
     struct store_node *node;
 
@@ -340,12 +340,12 @@ bool store_take_change(struct store *store, struct store_entry *out)
     return true;
 }
 
-size_t store_changed_bytes(const struct store *store)
+size_t store_changed_bytes(const struct state_store *store)
 {
     return store->changed_bytes;
 }
 
-bool store_first_due(const struct store *store, struct store_entry *out)
+bool store_first_due(const struct state_store *store, struct store_entry *out)
 {
     struct heap_node *first = heap_first(&store->timers);
 
@@ -355,27 +355,27 @@ bool store_first_due(const struct store *store, struct store_entry *out)
     return first != NULL;
 }
 
-void store_advance(struct store *store, int64_t due_ms)
+void store_advance(struct state_store *store, int64_t due_ms)
 {
     store->time_ms = MAX(store->time_ms, due_ms);
 }
 
-int64_t store_time_ms(const struct store *store)
+int64_t store_time_ms(const struct state_store *store)
 {
     return store->time_ms;
 }
 
-size_t store_count(const struct store *store)
+size_t store_count(const struct state_store *store)
 {
     return store->count;
 }
 
-size_t store_bytes(const struct store *store)
+size_t store_bytes(const struct state_store *store)
 {
     return store->bytes;
 }
 
-uint64_t store_checksum(const struct store *store)
+uint64_t store_checksum(const struct state_store *store)
 {
     return store->checksum;
 }

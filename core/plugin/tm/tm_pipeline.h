@@ -36,7 +36,7 @@ struct processor_options {
     const struct processor_lookup *lookups;
     int32_t targets_count; /* 0: a dry run, which may name any topic */
     int32_t lookups_count;
-    struct store *state;
+    struct state_store *state;
     size_t memory_bytes; /* for the state and the lookups together */
     /* Gets each emit after the hook. An error fails the call. May be NULL. */
     enum err (*check_emit)(void *arg, const struct processor_emit *emit,

@@ -29,8 +29,8 @@ static int tm_state_get(lua_State *lua)
     struct store_entry entry;
 
     call->notes.has_read_state = true;
-    if (store_get(call->options.state,
-                  tm_state_read_key(lua, "tm.state.get: key"), &entry)) {
+    if (store_lookup(call->options.state,
+                     tm_state_read_key(lua, "tm.state.get: key"), &entry)) {
         tm_call_push_value(lua, &entry);
     } else {
         lua_pushnil(lua);
@@ -113,7 +113,7 @@ static int tm_state_is_late(lua_State *lua)
 static int tm_state_set(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "state");
-    struct store *state = call->options.state;
+    struct state_store *state = call->options.state;
     size_t before_bytes = store_bytes(state);
     struct store_entry entry = {.key =
                                     tm_state_read_key(lua, "tm.state.set: key"),
@@ -134,7 +134,7 @@ static int tm_state_set(lua_State *lua)
     if (!lua_isnil(lua, 2)) {
         entry.is_json = lua_type(lua, 2) != LUA_TSTRING;
         entry.value = tm_call_read_value(lua, 2);
-    } else if (!store_get(state, entry.key, &old)) {
+    } else if (!store_lookup(state, entry.key, &old)) {
         return 0;
     }
     if (entry.key.len + entry.value.len > bytes_max) {

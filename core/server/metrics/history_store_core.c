@@ -137,8 +137,8 @@ static void store_fold(struct history_series *series, int64_t step)
     }
 }
 
-static void store_put(struct history_series *series, int64_t step,
-                      struct history_values values)
+static void store_write(struct history_series *series, int64_t step,
+                        struct history_values values)
 {
     series->fine[step % HISTORY_FINE_POINTS] = values;
     store_fold(series, step);
@@ -337,7 +337,7 @@ static void store_admit(struct history_store *store,
     series->key.topic = store_copy_name(key->topic, &names);
     series->key.group_id = store_copy_name(key->group_id, &names);
     series->score = store_activity(item);
-    store_put(series, store->last, item->values);
+    store_write(series, store->last, item->values);
     part->bytes += store_series_bytes(key);
     (void)map_put(&store->series, history_key_bytes(key, arena), series);
 }
@@ -365,7 +365,7 @@ static void store_admit_busiest(struct history_store *store,
             store_admit(store, &items[i], arena);
         } else if (!part->is_full) {
             part->is_full = true;
-            store_put(&part->blank, store->last, HISTORY_UNKNOWN);
+            store_write(&part->blank, store->last, HISTORY_UNKNOWN);
         }
     }
 }
@@ -378,7 +378,7 @@ static void store_update(struct history_series *series, int64_t step,
     series->sampled_step = step;
     series->score += (store_or_zero(store_activity(item)) - series->score) /
                      STORE_SCORE_STEPS;
-    store_put(series, step, item->values);
+    store_write(series, step, item->values);
 }
 
 /* Gives the last step to the totals and the blank series. */
@@ -393,13 +393,13 @@ static void store_add_totals(struct history_store *store,
             is_whole ? (struct history_values){{0}} : HISTORY_UNKNOWN;
 
         part->is_full = false;
-        store_put(&part->blank, store->last, sum);
+        store_write(&part->blank, store->last, sum);
         for (size_t i = 0; i < sample->count; i++) {
             if (sample->items[i].key.kind == kind) {
                 history_values_add(&sum, kind, &sample->items[i].values);
             }
         }
-        store_put(&part->total, store->last, sum);
+        store_write(&part->total, store->last, sum);
     }
 }
 

@@ -85,7 +85,7 @@ static enum err backup_open(struct backup *b, struct why *why)
 {
     const struct report *report = &b->options->report;
     const struct state *state = &b->origin.state;
-    const struct store *store = &b->store;
+    const struct backup_store *store = &b->store;
     struct timespec now;
     enum err err;
 
@@ -437,7 +437,7 @@ enum err backup_run(const struct backup_options *options,
     }
     mem_free(b.jobs);
     manifest_fini(&b.run);
-    store_close(&b.store);
+    store_release(&b.store);
     origin_close(&b.origin);
     return err;
 }

@@ -30,7 +30,7 @@ struct backup_job {
 struct backup {
     const struct backup_options *options;
     struct origin origin;
-    struct store store;
+    struct backup_store store;
     struct hold hold;
     bool is_upgrading;  /* the feature level allows no hold */
     struct state state; /* of the moment */

@@ -9,7 +9,7 @@
 
 enum { REREAD_BLOCK_BYTES = 1 << 20 };
 
-static enum err reread_open(const struct store *store,
+static enum err reread_open(const struct backup_store *store,
                             const struct manifest_partition *p,
                             const struct manifest_segment *segment,
                             struct file **file, struct why *why)

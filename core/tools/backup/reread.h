@@ -10,7 +10,7 @@
 
 /* Reads the batches of one partition. Set store and partition. */
 struct reread_cursor {
-    const struct store *store;
+    const struct backup_store *store;
     const struct manifest_partition *partition;
     size_t segment; /* private from here on */
     struct file *file;
@@ -31,7 +31,7 @@ void reread_close(struct reread_cursor *reader);
 
 /* A pass over partitions. */
 struct reread {
-    const struct store *store;
+    const struct backup_store *store;
     const struct report *report;
     struct hold *hold; /* to renew meanwhile; may be NULL */
     bool is_problem;   /* how damage is reported */

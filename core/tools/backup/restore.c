@@ -23,7 +23,7 @@
 
 struct restore {
     const struct restore_options *options;
-    struct store store;
+    struct backup_store store;
     struct state state;
     bool has_state;
     int64_t lacking; /* as in struct report_summary */
@@ -316,7 +316,7 @@ enum err restore_run(const struct restore_options *options,
     if (r.lock_fd >= 0) {
         close(r.lock_fd);
     }
-    store_close(&r.store);
+    store_release(&r.store);
     arena_reset(&r.arena);
     return err;
 }

@@ -19,7 +19,7 @@
 enum { RESTORE_PRODUCER_EXPIRATION_MS = 24 * 3600 * 1000 };
 
 struct restorer {
-    const struct store *store;
+    const struct backup_store *store;
     const struct state *state;
     const char *folder;
     const struct report *report;
@@ -321,9 +321,9 @@ static void restorer_start(void *arg)
     restorer_turn(&((struct restorer *)arg)->turn);
 }
 
-enum err restore_logs(const struct store *store, const struct state *state,
-                      const char *folder, const struct report *report,
-                      struct why *why)
+enum err restore_logs(const struct backup_store *store,
+                      const struct state *state, const char *folder,
+                      const struct report *report, struct why *why)
 {
     struct disk_ops ops = *disk_real()->ops;
     struct restorer r = {.store = store,

@@ -7,7 +7,7 @@
 
 /* Creates a log below folder for each partition of the state. Nothing is
  * synced. Blocks. Errors: ERR_DAMAGED, ERR_CANCELLED, ERR_FULL, ERR_DISK. */
-MUST_USE enum err restore_logs(const struct store *store,
+MUST_USE enum err restore_logs(const struct backup_store *store,
                                const struct state *state, const char *folder,
                                const struct report *report, struct why *why);
 

@@ -31,22 +31,22 @@ enum {
 
 /* --- paths --- */
 
-static void store_partition_path(const struct store *store, const char *name,
-                                 enum manifest_place place,
+static void store_partition_path(const struct backup_store *store,
+                                 const char *name, enum manifest_place place,
                                  char path[NAMES_PATH_BYTES])
 {
     (void)snprintf(path, NAMES_PATH_BYTES, "%s/%s/%s", store->folder,
                    place == MANIFEST_IN_PLACE ? "log" : "new", name);
 }
 
-void store_meta_path(const struct store *store, enum manifest_place place,
-                     char path[NAMES_PATH_BYTES])
+void store_meta_path(const struct backup_store *store,
+                     enum manifest_place place, char path[NAMES_PATH_BYTES])
 {
     names_join(path, store->folder,
                place == MANIFEST_IN_PLACE ? STORE_META : "new/" STORE_META);
 }
 
-void store_segment_path(const struct store *store,
+void store_segment_path(const struct backup_store *store,
                         const struct manifest_partition *p, int64_t base,
                         char path[NAMES_PATH_BYTES])
 {
@@ -56,7 +56,7 @@ void store_segment_path(const struct store *store,
     names_path(path, folder, base, NAMES_LOG);
 }
 
-static bool store_has(const struct store *store, const char *name)
+static bool store_has(const struct backup_store *store, const char *name)
 {
     char path[NAMES_PATH_BYTES];
 
@@ -66,7 +66,7 @@ static bool store_has(const struct store *store, const char *name)
 
 /* --- manifests --- */
 
-static enum err store_load(const struct store *store, const char *name,
+static enum err store_load(const struct backup_store *store, const char *name,
                            struct manifest *out, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -82,7 +82,7 @@ static enum err store_load(const struct store *store, const char *name,
     return err;
 }
 
-static enum err store_save(const struct store *store, const char *name,
+static enum err store_save(const struct backup_store *store, const char *name,
                            const struct manifest *manifest, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -114,7 +114,7 @@ void store_summarize(const struct manifest *manifest,
 /* --- the records that a run lacks --- */
 
 /* The name has the run's time, so an unfinished run's file never counts. */
-static void store_lacks_path(const struct store *store,
+static void store_lacks_path(const struct backup_store *store,
                              const struct manifest *run,
                              char path[NAMES_PATH_BYTES])
 {
@@ -122,8 +122,9 @@ static void store_lacks_path(const struct store *store,
                    store->folder, run->began_ms);
 }
 
-enum err store_save_lacks(const struct store *store, const struct manifest *run,
-                          struct str lines, struct why *why)
+enum err store_save_lacks(const struct backup_store *store,
+                          const struct manifest *run, struct str lines,
+                          struct why *why)
 {
     char path[NAMES_PATH_BYTES];
 
@@ -133,7 +134,7 @@ enum err store_save_lacks(const struct store *store, const struct manifest *run,
                : disk_replace(disk_real(), path, lines.ptr, lines.len, why);
 }
 
-enum err store_report_lacks(const struct store *store,
+enum err store_report_lacks(const struct backup_store *store,
                             const struct report *report, int64_t *count,
                             struct why *why)
 {
@@ -159,7 +160,7 @@ enum err store_report_lacks(const struct store *store,
 }
 
 /* Removes the files of other runs. */
-static enum err store_sweep_lacks(const struct store *store,
+static enum err store_sweep_lacks(const struct backup_store *store,
                                   const struct manifest *run, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -190,7 +191,7 @@ static enum err store_sync_file(const char *path, struct why *why)
     return err;
 }
 
-static enum err store_sync_partition(const struct store *store,
+static enum err store_sync_partition(const struct backup_store *store,
                                      struct manifest_partition *p,
                                      struct why *why)
 {
@@ -207,7 +208,8 @@ static enum err store_sync_partition(const struct store *store,
 }
 
 /* new/ comes last, so a moved file has its new name before it loses the old. */
-static enum err store_sync_folders(const struct store *store, struct why *why)
+static enum err store_sync_folders(const struct backup_store *store,
+                                   struct why *why)
 {
     char path[NAMES_PATH_BYTES];
     enum err err;
@@ -219,8 +221,8 @@ static enum err store_sync_folders(const struct store *store, struct why *why)
     return err ? err : disk_sync_folder(disk_real(), path, why);
 }
 
-static enum err store_sync(const struct store *store, struct manifest *run,
-                           struct why *why)
+static enum err store_sync(const struct backup_store *store,
+                           struct manifest *run, struct why *why)
 {
     size_t count = 0;
     enum err err = ERR_NONE;
@@ -239,8 +241,8 @@ static enum err store_sync(const struct store *store, struct manifest *run,
     return err ? err : store_sync_folders(store, why);
 }
 
-enum err store_checkpoint(const struct store *store, struct manifest *run,
-                          struct why *why)
+enum err store_checkpoint(const struct backup_store *store,
+                          struct manifest *run, struct why *why)
 {
     enum err err = store_sync(store, run, why);
 
@@ -249,8 +251,9 @@ enum err store_checkpoint(const struct store *store, struct manifest *run,
 
 /* --- writing --- */
 
-enum err store_restart(const struct store *store, struct manifest_partition *p,
-                       bool keeps_old, struct why *why)
+enum err store_restart(const struct backup_store *store,
+                       struct manifest_partition *p, bool keeps_old,
+                       struct why *why)
 {
     char path[NAMES_PATH_BYTES];
     enum err err;
@@ -269,8 +272,9 @@ enum err store_restart(const struct store *store, struct manifest_partition *p,
     return err ? err : disk_make_folder(disk_real(), path, why);
 }
 
-enum err store_append(const struct store *store, struct manifest_partition *p,
-                      struct str batches, int64_t end, struct why *why)
+enum err store_append(const struct backup_store *store,
+                      struct manifest_partition *p, struct str batches,
+                      int64_t end, struct why *why)
 {
     bool is_new = backup_needs_segment(p, end);
     struct manifest_segment segment =
@@ -307,7 +311,7 @@ enum err store_append(const struct store *store, struct manifest_partition *p,
 
 /* Finds the staged files that an interrupted commit has moved already. Returns
  * whether the manifest had any staged files. */
-static bool store_find_moved(const struct store *store,
+static bool store_find_moved(const struct backup_store *store,
                              struct manifest *manifest)
 {
     bool had_staged = manifest->meta_place != MANIFEST_IN_PLACE;
@@ -329,7 +333,7 @@ static bool store_find_moved(const struct store *store,
     return had_staged;
 }
 
-static enum err store_keep_cut(const struct store *store, int64_t run,
+static enum err store_keep_cut(const struct backup_store *store, int64_t run,
                                const char *name, const char *from,
                                struct why *why)
 {
@@ -346,8 +350,8 @@ static enum err store_keep_cut(const struct store *store, int64_t run,
     return err;
 }
 
-static enum err store_move_partition(const struct store *store, int64_t run,
-                                     struct manifest_partition *p,
+static enum err store_move_partition(const struct backup_store *store,
+                                     int64_t run, struct manifest_partition *p,
                                      struct why *why)
 {
     char from[NAMES_PATH_BYTES];
@@ -364,8 +368,8 @@ static enum err store_move_partition(const struct store *store, int64_t run,
 }
 
 /* Steps 2 and 3. */
-static enum err store_move(const struct store *store, struct manifest *manifest,
-                           struct why *why)
+static enum err store_move(const struct backup_store *store,
+                           struct manifest *manifest, struct why *why)
 {
     char from[NAMES_PATH_BYTES];
     char to[NAMES_PATH_BYTES];
@@ -430,7 +434,7 @@ static enum err store_sweep_partition(const struct manifest_partition *p,
 }
 
 /* Step 4. */
-static enum err store_sweep(const struct store *store,
+static enum err store_sweep(const struct backup_store *store,
                             const struct manifest *manifest, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -456,7 +460,7 @@ static enum err store_sweep(const struct store *store,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-enum err store_commit(const struct store *store, struct manifest *run,
+enum err store_commit(const struct backup_store *store, struct manifest *run,
                       struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -473,19 +477,19 @@ enum err store_commit(const struct store *store, struct manifest *run,
 
 /* --- opening --- */
 
-static enum err store_begin(struct store *store, const char *folder,
+static enum err store_begin(struct backup_store *store, const char *folder,
                             struct why *why)
 {
     size_t bytes = strlen(folder);
 
-    *store = (struct store){.folder = folder, .lock_fd = -1};
+    *store = (struct backup_store){.folder = folder, .lock_fd = -1};
     return bytes == 0 || bytes > STORE_FOLDER_BYTES_MAX
                ? why_set(why, ERR_INVALID,
                          "the path of the backup is empty or too long")
                : ERR_NONE;
 }
 
-static enum err store_lock(struct store *store, bool is_exclusive,
+static enum err store_lock(struct backup_store *store, bool is_exclusive,
                            struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -501,7 +505,7 @@ static enum err store_lock(struct store *store, bool is_exclusive,
                : err;
 }
 
-enum err store_open_reader(struct store *store, const char *folder,
+enum err store_open_reader(struct backup_store *store, const char *folder,
                            struct why *why)
 {
     enum err err = store_begin(store, folder, why);
@@ -533,7 +537,7 @@ enum err store_open_reader(struct store *store, const char *folder,
 }
 
 /* Creates the folder, or checks that it is empty or a backup. */
-static enum err store_claim(struct store *store, struct why *why)
+static enum err store_claim(struct backup_store *store, struct why *why)
 {
     struct manifest manifest = {0};
     bool is_empty = false;
@@ -562,7 +566,7 @@ static enum err store_claim(struct store *store, struct why *why)
 }
 
 /* The id of the backup's cluster, from the first file that can tell it. */
-static void store_find_cluster(const struct store *store,
+static void store_find_cluster(const struct backup_store *store,
                                char id[MANIFEST_CLUSTER_ID_BYTES])
 {
     char path[NAMES_PATH_BYTES];
@@ -578,7 +582,7 @@ static void store_find_cluster(const struct store *store,
     }
 }
 
-static enum err store_check_cluster(const struct store *store,
+static enum err store_check_cluster(const struct backup_store *store,
                                     const char *cluster_id, struct why *why)
 {
     char id[MANIFEST_CLUSTER_ID_BYTES];
@@ -601,7 +605,7 @@ static enum err store_check_cluster(const struct store *store,
     return ERR_NONE;
 }
 
-static enum err store_load_both(struct store *store, struct why *why)
+static enum err store_load_both(struct backup_store *store, struct why *why)
 {
     enum err err = store_load(store, STORE_MANIFEST, &store->finished, why);
 
@@ -618,7 +622,7 @@ static enum err store_load_both(struct store *store, struct why *why)
     return ERR_NONE;
 }
 
-enum err store_open_writer(struct store *store, const char *folder,
+enum err store_open_writer(struct backup_store *store, const char *folder,
                            const char *cluster_id, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -639,7 +643,7 @@ enum err store_open_writer(struct store *store, const char *folder,
     return err ? err : store_move(store, &store->finished, why);
 }
 
-void store_close(struct store *store)
+void store_release(struct backup_store *store)
 {
     manifest_fini(&store->finished);
     manifest_fini(&store->progress);

@@ -16,7 +16,7 @@
 #define STORE_MANIFEST "manifest"
 #define STORE_META     "meta.db"
 
-struct store {
+struct backup_store {
     const char *folder;       /* borrowed */
     struct manifest finished; /* run 0: there is none, or it is damaged */
     struct manifest progress; /* of an interrupted run; run 0: none */
@@ -24,51 +24,52 @@ struct store {
     int lock_fd;
 };
 
-/* Opens a backup to read it. Either way, store_close() must follow.
+/* Opens a backup to read it. Either way, store_release() must follow.
  * Errors: ERR_NOT_FOUND (not a backup, or no run has finished), ERR_IN_USE,
  *         ERR_DAMAGED, ERR_UNSUPPORTED, ERR_DISK. */
-MUST_USE enum err store_open_reader(struct store *store, const char *folder,
-                                    struct why *why);
+MUST_USE enum err store_open_reader(struct backup_store *store,
+                                    const char *folder, struct why *why);
 /* Opens or creates a backup for a run, and completes an interrupted commit.
- * Either way, store_close() must follow.
+ * Either way, store_release() must follow.
  * Errors: ERR_EXISTS (other files, or another cluster's backup), ERR_IN_USE,
  *         ERR_UNSUPPORTED, ERR_FULL, ERR_DISK. */
-MUST_USE enum err store_open_writer(struct store *store, const char *folder,
-                                    const char *cluster_id, struct why *why);
-void store_close(struct store *store);
+MUST_USE enum err store_open_writer(struct backup_store *store,
+                                    const char *folder, const char *cluster_id,
+                                    struct why *why);
+void store_release(struct backup_store *store);
 
-void store_meta_path(const struct store *store, enum manifest_place place,
-                     char path[NAMES_PATH_BYTES]);
-void store_segment_path(const struct store *store,
+void store_meta_path(const struct backup_store *store,
+                     enum manifest_place place, char path[NAMES_PATH_BYTES]);
+void store_segment_path(const struct backup_store *store,
                         const struct manifest_partition *p, int64_t base,
                         char path[NAMES_PATH_BYTES]);
 
 /* Empties a partition of a run. If the backup has files of that name, the new
  * ones are staged. keeps_old: the commit moves the old files to cut/. */
-MUST_USE enum err store_restart(const struct store *store,
+MUST_USE enum err store_restart(const struct backup_store *store,
                                 struct manifest_partition *p, bool keeps_old,
                                 struct why *why);
 /* Appends checked batches that end at the offset end. Not synced. */
-MUST_USE enum err store_append(const struct store *store,
+MUST_USE enum err store_append(const struct backup_store *store,
                                struct manifest_partition *p, struct str batches,
                                int64_t end, struct why *why);
 /* Syncs the run's files and stores its manifest as `progress`. */
-MUST_USE enum err store_checkpoint(const struct store *store,
+MUST_USE enum err store_checkpoint(const struct backup_store *store,
                                    struct manifest *run, struct why *why);
 /* Makes the run the backup, and removes the files that it does not list. */
-MUST_USE enum err store_commit(const struct store *store, struct manifest *run,
-                               struct why *why);
+MUST_USE enum err store_commit(const struct backup_store *store,
+                               struct manifest *run, struct why *why);
 
 /* In place of a partition: the line is about records that no reader needs. */
 #define STORE_EXPIRED "expired"
 
 /* Before the commit: stores the lines "PARTITION TEXT", which say what the run
  * lacks. Older versions ignore their file, so they can restore the backup. */
-MUST_USE enum err store_save_lacks(const struct store *store,
+MUST_USE enum err store_save_lacks(const struct backup_store *store,
                                    const struct manifest *run, struct str lines,
                                    struct why *why);
 /* Reports those lines of the finished run, and counts their partitions. */
-MUST_USE enum err store_report_lacks(const struct store *store,
+MUST_USE enum err store_report_lacks(const struct backup_store *store,
                                      const struct report *report,
                                      int64_t *count, struct why *why);
 

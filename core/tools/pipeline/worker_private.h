@@ -71,7 +71,7 @@ struct worker_output {
 struct worker_table {
     struct worker *worker;
     struct receiver receiver;
-    struct store *store;       /* of the state */
+    struct state_store *store; /* of the state */
     struct lookup_table *rows; /* of a lookup */
     struct schema_lookup schemas;
     bool has_logged_withheld;

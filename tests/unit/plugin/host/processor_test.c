@@ -13,7 +13,7 @@
 
 static struct {
     struct arena arena;
-    struct store *state;
+    struct state_store *state;
     struct processor_lookup lookup;
     struct processor *processor;
     size_t memory_bytes;

@@ -27,7 +27,8 @@ static struct store_entry random_entry(uint64_t *seed)
     return entry;
 }
 
-static void expect_entries(const struct store *store, const struct model *model)
+static void expect_entries(const struct state_store *store,
+                           const struct model *model)
 {
     struct store_entry first = {.due_ms = STORE_NEVER};
     struct store_entry got;
@@ -35,7 +36,7 @@ static void expect_entries(const struct store *store, const struct model *model)
 
     for (size_t i = 0; i < KEYS; i++) {
         const struct store_entry *entry = &model->entries[i];
-        bool is_there = store_get(store, str_sub(zeros, i), &got);
+        bool is_there = store_lookup(store, str_sub(zeros, i), &got);
 
         assert_int_equal(is_there, !str_is_null(entry->value));
         if (is_there) {
@@ -51,8 +52,8 @@ static void expect_entries(const struct store *store, const struct model *model)
         str_eq(store_first_due(store, &got) ? got.key : STR_NULL, first.key));
 }
 
-static void copy_changes(struct store *store, struct model *model,
-                         struct store *replica)
+static void copy_changes(struct state_store *store, struct model *model,
+                         struct state_store *replica)
 {
     size_t bytes = store_changed_bytes(store);
     struct store_entry entry;
@@ -71,7 +72,8 @@ static void copy_changes(struct store *store, struct model *model,
     expect_entries(replica, model);
 }
 
-static void write_some(struct store *store, struct model *model, uint64_t *seed)
+static void write_some(struct state_store *store, struct model *model,
+                       uint64_t *seed)
 {
     enum { PLAIN, KEPT, UNDONE, WAYS };
     const struct model before = *model;
@@ -104,8 +106,8 @@ static void write_some(struct store *store, struct model *model, uint64_t *seed)
 static void random_writes_and_rollbacks_match_the_model(void **state)
 {
     for (uint64_t run = 1; run <= 50; run++) {
-        struct store *store = store_new();
-        struct store *replica = store_new();
+        struct state_store *store = store_new();
+        struct state_store *replica = store_new();
         struct model model = {0};
         uint64_t seed = run;
 
@@ -122,7 +124,7 @@ static void random_writes_and_rollbacks_match_the_model(void **state)
 
 static void a_million_keys_fit_in_half_of_the_default_memory(void **state)
 {
-    struct store *store = store_new();
+    struct state_store *store = store_new();
 
     for (int64_t i = 0; i < 1000000; i++) {
         const int64_t key[3] = {i};

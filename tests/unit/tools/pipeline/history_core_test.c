@@ -222,7 +222,7 @@ static void a_damaged_text_is_refused_or_can_be_written_again(void **state)
 static void the_checksum_of_a_state_never_changes(void **state)
 {
     struct store_entry entry = {STR_LIT("key"), STR_LIT("12"), true, 1000};
-    struct store *store = store_new();
+    struct state_store *store = store_new();
 
     (void)state;
     store_set(store, &entry);
