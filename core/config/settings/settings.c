@@ -61,7 +61,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
             !str_eq(key, STR_LIT("pipelines")) &&
             !str_eq(key, STR_LIT("schemas")) &&
             !str_eq(key, STR_LIT("alerts")) &&
-            !str_eq(key, STR_LIT("mirrors")) &&
+            !str_eq(key, STR_LIT("mirrors")) && !str_eq(key, STR_LIT("tier")) &&
             !str_eq(key, STR_LIT("unmanaged")) &&
             !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
@@ -222,6 +222,7 @@ static void settings_check(struct settings_work *work)
     }
     settings_check_heartbeat(work);
     settings_check_data_dir(work);
+    settings_check_tier(work);
     settings_check_guard(work);
     settings_check_configs(work);
     settings_check_folders(work);

@@ -16,6 +16,7 @@
 #include "metadata/model/resource.h"
 #include "metadata/model/topic_config_core.h"
 #include "io/net/tls_config.h"
+#include "io/store/store.h"
 #include "plugin/host/plugin_files.h"
 #include "plugin/host/traits_core.h"
 #include "cluster/rpc/mesh_config.h"
@@ -268,6 +269,15 @@ struct settings_security {
     int32_t mode_word; /* private */
 };
 
+/* Tiered storage. */
+struct settings_tier {
+    bool is_set; /* it has a folder or a URL */
+    struct store_options store;
+    int64_t cache_bytes;
+    int64_t keep_deleted_ms;
+    int64_t metadata_every_ms;
+};
+
 /* A secret() in the options of a plugin. */
 struct settings_secret {
     struct str written; /* "file:pepper.key" */
@@ -371,6 +381,7 @@ struct settings {
     } coordinator;
 
     struct settings_security security;
+    struct settings_tier tier;
 
     enum settings_auto_create auto_create;
     enum settings_log_level log_level;

@@ -21,7 +21,8 @@ static bool compare_scalar(const struct setting *setting,
     const void *x = (const char *)a + setting->offset;
     const void *y = (const char *)b + setting->offset;
 
-    if (setting->type == SETTING_TEXT || setting->type == SETTING_TEXTS) {
+    if (setting->type == SETTING_TEXT || setting->type == SETTING_TEXTS ||
+        setting->type == SETTING_SECRET) {
         return compare_texts(*(const char *const *)x, *(const char *const *)y);
     }
     return memcmp(x, y, setting->bytes) == 0;
@@ -141,7 +142,9 @@ void settings_compare(const struct settings *before,
 
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if ((settings_scalars[i].type < SETTING_CONFIG ||
-             settings_scalars[i].type == SETTING_TEXTS) &&
+             settings_scalars[i].type == SETTING_TEXTS ||
+             (settings_scalars[i].type == SETTING_SECRET &&
+              settings_scalars[i].bytes > 0)) &&
             !settings_is_of_file(&settings_scalars[i]) &&
             !settings_is_metadata(&settings_scalars[i]) &&
             !compare_is_adopted(&settings_scalars[i], before, after) &&

@@ -42,7 +42,7 @@ struct setting_config_given {
 };
 
 enum {
-    SETTINGS_SCALARS_MAX = 88,
+    SETTINGS_SCALARS_MAX = 100,
     SETTINGS_LISTENERS_MAX = 16,
     LISTENER_NAME = 0, /* the places of their fields in the table */
     LISTENER_BIND,
@@ -512,6 +512,9 @@ void settings_check_pipelines(struct settings_work *work);
 void settings_check_alerts(struct settings_work *work);
 void settings_check_schemas(struct settings_work *work);
 void settings_check_mirrors(struct settings_work *work);
+
+/* settings_tier.c; after the data folder is checked. */
+void settings_check_tier(struct settings_work *work);
 
 /* settings_defaults.c: after settings_keep_origins(). */
 void settings_gather_defaults(struct settings_work *work);

@@ -90,6 +90,8 @@ static bool running_is_comparable(const struct settings *settings,
            at != offsetof(struct settings, log_level) &&
            at != offsetof(struct settings, node.data_dir) &&
            at != offsetof(struct settings, security.oauth.ca) &&
+           at != offsetof(struct settings, tier.store.folder) &&
+           at != offsetof(struct settings, tier.store.ca) &&
            (at != offsetof(struct settings, security.oauth.jwks) ||
             settings->security.oauth.jwks_is_url) &&
            (at != offsetof(struct settings, defaults.replication_factor) ||

@@ -75,6 +75,9 @@ const char *settings_show_value(const struct settings *settings,
     if (setting->type == SETTING_PEERS) {
         return show_peers(arena, &settings->cluster.mesh);
     }
+    if (setting->type == SETTING_SECRET && setting->bytes > 0) {
+        return *(const char *const *)field != NULL ? "[hidden]" : "";
+    }
     if (setting->type == SETTING_SECRET) {
         const struct mesh_config *mesh = &settings->cluster.mesh;
         bool is_set = strcmp(setting->path, "cluster.secret") == 0
@@ -85,7 +88,9 @@ const char *settings_show_value(const struct settings *settings,
     }
     if (setting->type == SETTING_TEXT || setting->type == SETTING_TEXTS ||
         setting->offset == offsetof(struct settings, mirrors_summary)) {
-        return *(const char *const *)field;
+        const char *text = *(const char *const *)field;
+
+        return text != NULL ? text : "";
     }
     number = show_number(setting, field);
     if (setting->type == SETTING_WORD) {

@@ -51,6 +51,8 @@ static const char *const settings_security_mode_words[] = {"off", "audit",
                                                            "enforce", NULL};
 static const char *const settings_console_words[] = {"false", "true",
                                                      "read-only", NULL};
+static const char *const settings_role_words[] = {
+    "false", "web-identity", "container", "instance", NULL};
 static const char *const settings_tls_words[] = {"false", "auto", NULL};
 static const char *const settings_principal_words[] = {"cn", "dn", "uri", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
@@ -184,6 +186,51 @@ const struct setting settings_scalars[] = {
         NULL, "1GiB",
         "Most bytes of data/history.db. The oldest samples go first, and "
         "`tidemark doctor` reports it if they are younger than history.keep."),
+
+    SETTING("tier.folder", TEXT, tier.store.folder, "", 1, 3000, NULL,
+            "/mnt/tier",
+            "Folder that all brokers share, for the old records of topics "
+            "with remote.storage.enable. Brokers never create it."),
+    SETTING("tier.url", TEXT, tier.store.url, "", 1, 1000, NULL,
+            "https://s3.example/bucket/prefix",
+            "Bucket of S3 or a compatible store, in place of the folder. The "
+            "bucket's name is in the host or in the path."),
+    SETTING("tier.region", TEXT, tier.store.region, "", 1, 64, NULL,
+            "eu-west-1",
+            "Region of the bucket. Most stores without regions accept "
+            "\"us-east-1\"."),
+    SETTING("tier.access_key", SECRET, tier.store.access_key, "", 0, 0, NULL,
+            "secret(\"env:S3_ID\")", "Id of the key for the bucket."),
+    SETTING("tier.secret_key", SECRET, tier.store.secret_key, "", 0, 0, NULL,
+            "secret(\"file:s3.key\")",
+            "Secret of that key. Brokers read both for each request, so "
+            "their files can change without a restart."),
+    WORD("tier.role", struct settings, tier.store.role, "false",
+         settings_role_words, NULL, "instance",
+         "Gets temporary keys from role_url, in place of access_key and "
+         "secret_key."),
+    SETTING("tier.role_url", TEXT, tier.store.role_url, "", 1, 1000, NULL,
+            "https://sts.example",
+            "Address of the service that gives the role's keys. It has no "
+            "default."),
+    SETTING("tier.ca", TEXT, tier.store.ca, "", 1, 3000, NULL, "s3-ca.crt",
+            "File with the CAs of url and role_url. By default the broker "
+            "trusts the CAs of the system."),
+    SETTING("tier.allow_insecure", FLAG, tier.store.allow_insecure, "false", 0,
+            1, NULL, "true",
+            "Allows a url with http:// on another machine. Records then "
+            "travel unencrypted."),
+    SETTING("tier.cache", SIZE, tier.cache_bytes, "128MiB", MIB,
+            (int64_t)MIB << 20, NULL, "1GiB",
+            "Memory for records that were read from the store."),
+    SETTING("tier.keep_deleted", DURATION, tier.keep_deleted_ms, "3d", SECOND,
+            3650 * (int64_t)DAY, NULL, "14d",
+            "How long deleted records stay in the store. A backup is complete "
+            "for this time."),
+    SETTING("tier.metadata_every", DURATION, tier.metadata_every_ms, "10m",
+            SECOND, DAY, NULL, "1m",
+            "Time between two copies of the metadata in the store, for "
+            "`tidemark restore --from-tier`."),
 
     SETTING("defaults.partitions", INT, defaults.partitions, "1", 1, 100000,
             "num.partitions", "3",
@@ -929,7 +976,7 @@ const char *const settings_roots[] = {
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
     "pipelines",   "schemas",   "mirrors",     "history",        "unmanaged",
-    "alerts",
+    "alerts",      "tier",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -71,7 +71,7 @@ static void take_configs(struct settings_work *work, const struct value *table,
     }
 }
 
-/* node, storage, defaults, limits, coordinator, plugins, cluster, security. */
+/* A table of settings, such as node, limits or security. */
 static void take_section(struct settings_work *work, const struct value *table,
                          struct str name)
 {
@@ -238,9 +238,9 @@ static void take_topics(struct settings_work *work, const struct value *value)
 
 void settings_take_file(struct settings_work *work, const struct value *root)
 {
-    static const char *const sections[] = {"node",    "storage",     "defaults",
-                                           "limits",  "coordinator", "plugins",
-                                           "cluster", "security",    "history"};
+    static const char *const sections[] = {
+        "node",    "storage", "defaults", "limits",  "coordinator",
+        "plugins", "cluster", "security", "history", "tier"};
 
     for (size_t i = 0; i < root->table.count; i++) {
         struct str key = root->table.keys[i];

@@ -15,10 +15,25 @@
 struct store;
 struct store_client;
 
+enum store_role {
+    STORE_ROLE_NONE,
+    STORE_ROLE_WEB_IDENTITY,
+    STORE_ROLE_CONTAINER,
+    STORE_ROLE_INSTANCE,
+};
+
 /* The keys of `tier` in config.lua. NULL: not set. */
 struct store_options {
     const char *folder; /* absolute; either this or url is set */
     const char *url;
+    const char *region;
+    /* Each is "env:NAME", "file:PATH" or the key itself, so never show it. */
+    const char *access_key;
+    const char *secret_key;
+    const char *ca;
+    bool allow_insecure;
+    enum store_role role; /* replaces the keys */
+    const char *role_url;
 };
 
 /* Why a call has failed. Neither text has a secret. */
