@@ -132,7 +132,7 @@ static enum err open_log(bool clean)
 
 static void read_all(void)
 {
-    int64_t offset = log_start_offset(w.log);
+    int64_t offset = log_local_start(w.log);
     int64_t stride = 1; /* damage may be as wide as offsets go */
 
     log_set_visible_end(w.log, log_end_offset(w.log));

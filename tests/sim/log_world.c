@@ -251,7 +251,7 @@ static void found_batch(const struct batch_header *h, struct str payload)
         bool is_first = *last < 0;
 
         if (w.config.compact ? h->base_sequence <= *last
-                             : is_first && log_start_offset(w.log) == 0 &&
+                             : is_first && log_local_start(w.log) == 0 &&
                                    h->base_sequence != 0) {
             wrong("producer %lld begins with sequence %d at %lld",
                   (long long)h->producer_id, h->base_sequence,
@@ -302,7 +302,7 @@ static void check_txns(void);
 
 static void check_all(void)
 {
-    int64_t start = log_start_offset(w.log);
+    int64_t start = log_local_start(w.log);
 
     memset(found, 0, sizeof(found));
     for (int i = 0; i < PRODUCERS; i++) {
@@ -588,7 +588,7 @@ static int64_t choose_cut(void)
 {
     /* What was compacted is on all replicas: nobody cuts it. */
     int64_t start =
-        w.config.compact ? log_visible_end(w.log) : log_start_offset(w.log);
+        w.config.compact ? log_visible_end(w.log) : log_local_start(w.log);
 
     return start +
            (int64_t)below((uint64_t)(log_end_offset(w.log) - start) + 1);
@@ -603,7 +603,7 @@ static void note_cut(int64_t end, int64_t to)
     }
     to = log_end_offset(w.log);
     w.decided = MIN(w.decided, to);
-    w.was_restarted = w.was_restarted || to == log_start_offset(w.log);
+    w.was_restarted = w.was_restarted || to == log_local_start(w.log);
     txn_history_cut(&history, to);
     if (to < end) {
         txn_forget_with_log();
@@ -669,7 +669,7 @@ static void do_compact(void *arg)
 
 static void do_raise(void *arg)
 {
-    int64_t start = log_start_offset(w.log);
+    int64_t start = log_local_start(w.log);
     int64_t visible = log_visible_end(w.log);
     int64_t to = start + (int64_t)below((uint64_t)(visible - start) + 1);
     struct why why;
@@ -678,7 +678,7 @@ static void do_raise(void *arg)
     if (log_store_start(w.log, to, &why) || log_raise_start(w.log, to, &why)) {
         wrong("raising the start: %s", why.text);
     }
-    say("start is %lld", (long long)log_start_offset(w.log));
+    say("start is %lld", (long long)log_local_start(w.log));
 }
 
 static void do_epoch(void *arg)
@@ -763,7 +763,7 @@ static void heal(void)
 /* Damages a visible batch below the stored point; false: there is none. */
 static bool rot(void)
 {
-    int64_t start = log_start_offset(w.log);
+    int64_t start = log_local_start(w.log);
     int64_t count = MIN(log_visible_end(w.log), log_flushed_end(w.log)) - start;
     const struct lazy_handle *handle;
     struct batch_header h;

@@ -64,7 +64,7 @@ static inline int64_t txn_history_stable(const struct txn_history *history,
             stable = history->events[i].offset;
         }
     }
-    return MAX(stable, log_start_offset(log));
+    return MAX(stable, log_local_start(log));
 }
 
 #define TXN_WRONG(history, ...)                                                \
@@ -204,7 +204,7 @@ static inline bool txn_history_check(struct txn_history *history,
 {
     int64_t visible = log_visible_end(log);
     int64_t stable = log_stable_end(log);
-    int64_t offset = log_start_offset(log);
+    int64_t offset = log_local_start(log);
     int64_t low = txn_history_stable(history, log, visible);
     int64_t high = txn_history_stable(history, log, MAX(decided, visible));
     struct open_txns open = {0};

@@ -176,7 +176,7 @@ static void model_cut(struct partition *p, int64_t offset)
 /* Reads the whole log into found, by offset. */
 static void read_ids(const struct partition *p, int32_t *found)
 {
-    int64_t offset = log_start_offset(p->log);
+    int64_t offset = log_local_start(p->log);
 
     while (offset < log_end_offset(p->log)) {
         struct log_cursor cursor = {0};
@@ -210,7 +210,7 @@ static void check_records(struct partition *p)
 
     memset(found, 0, sizeof(found));
     read_ids(p, found);
-    for (int64_t o = end - 1; o >= log_start_offset(p->log); o--) {
+    for (int64_t o = end - 1; o >= log_local_start(p->log); o--) {
         int32_t id = found[o];
 
         if (id == 0 && p->config.compact &&
@@ -255,7 +255,7 @@ static void check_txns(const struct partition *p)
     static struct txn_history history;
 
     history.count = 0;
-    history.known_from = log_start_offset(p->log);
+    history.known_from = log_local_start(p->log);
     for (int64_t o = history.known_from; o < log_end_offset(p->log); o++) {
         history.events[history.count] = txn_of(p, p->ids[o]);
         history.events[history.count].offset = o;

@@ -234,7 +234,7 @@ static int64_t choose_cut(const struct partition *p)
 {
     int64_t end = log_end_offset(p->log);
     int64_t lowest =
-        MAX(log_start_offset(p->log), p->config.compact ? p->committed_end : 0);
+        MAX(log_local_start(p->log), p->config.compact ? p->committed_end : 0);
     int64_t to = end - below(chance(80) ? 6 : 40);
 
     return MAX(to, MIN(lowest, end));
@@ -265,7 +265,7 @@ static void do_truncate(void *arg)
 static void do_restart(void *arg)
 {
     struct partition *p = arg;
-    int64_t start = log_start_offset(p->log);
+    int64_t start = log_local_start(p->log);
     int64_t to = start - 8 + below(log_end_offset(p->log) - start + 16);
     enum err err;
 

@@ -246,7 +246,7 @@ static struct repair_step repair_next_step(struct repair_partition *part,
     struct repair_view view = {
         .damage = &place->damage,
         .sources = sources,
-        .start = log_start_offset(replica_log(place->replica))};
+        .start = log_local_start(replica_log(place->replica))};
     int64_t found_count = part->core.found_count;
     struct repair_step step;
 

@@ -49,7 +49,7 @@ static void serve_read(struct call *call)
     struct serving *serving = container_of(call, struct serving, call);
     struct log_piece_read *read = &serving->read;
     struct log *log = replica_log(serving->replica);
-    int64_t end = log_start_offset(log);
+    int64_t end = log_local_start(log);
 
     *read = (struct log_piece_read){.log = log,
                                     .from = serving->asked.from,

@@ -263,7 +263,7 @@ void scrub_metadata_check(struct scrub *scrub)
 
     m->files = controller_quorum_files(scrub->options.controller);
     m->index_min = MIN(m->files.command_index,
-                       (uint64_t)log_start_offset(m->files.log) - 1);
+                       (uint64_t)log_local_start(m->files.log) - 1);
     m->work = (struct work){.run = metadata_run,
                             .done = metadata_read,
                             .key = (uint64_t)(uintptr_t)m};

@@ -264,7 +264,7 @@ static enum err follower_append(struct replica *replica,
         return ERR_CORRUPT;
     }
     /* DeleteRecords can leave the start of a log inside a batch. */
-    if (end == log_start_offset(replica->log) &&
+    if (end == log_local_start(replica->log) &&
         !batch_parse(batches.ptr, batches.len, &first) &&
         first.base_offset >= 0 && first.base_offset < end) {
         err = follower_rewind(replica, first.base_offset);

@@ -99,7 +99,7 @@ static enum err keep_piece(struct follower_keep *keep, struct log *log)
     struct log_range range;
     enum err err;
 
-    keep->next_offset = MAX(keep->next_offset, log_start_offset(log));
+    keep->next_offset = MAX(keep->next_offset, log_local_start(log));
     if (log_damage_in(log, keep->next_offset, keep->next_offset + 1, &damage)) {
         keep->next_offset = damage.to;
         return ERR_NONE;

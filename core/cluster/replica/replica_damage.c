@@ -16,7 +16,7 @@ struct replica_check {
 static int64_t replica_front_end(const struct replica *replica,
                                  enum log_damage_cause cause)
 {
-    int64_t start = log_start_offset(replica->log);
+    int64_t start = log_local_start(replica->log);
     struct log_damage damage;
 
     return log_damage_in(replica->log, start, start + 1, &damage) &&
@@ -27,7 +27,7 @@ static int64_t replica_front_end(const struct replica *replica,
 
 int64_t replica_shared_start(const struct replica *replica)
 {
-    return MAX(log_start_offset(replica->log),
+    return MAX(log_local_start(replica->log),
                replica_front_end(replica, LOG_DAMAGE_SKIPPED));
 }
 
@@ -52,7 +52,7 @@ void replica_skip_oldest(struct replica *replica)
 
     for (int32_t i = 0; i < core->followers_count; i++) {
         if (!core->followers[i].has_matched ||
-            core->followers[i].sent_end > log_start_offset(replica->log)) {
+            core->followers[i].sent_end > log_local_start(replica->log)) {
             return;
         }
     }

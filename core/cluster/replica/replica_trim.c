@@ -107,7 +107,7 @@ static void replica_trim_stored(struct work *work)
         replica_tell(replica); /* the last stable offset may have risen */
     }
     /* Of a log that closes, the start is on disk and not in memory. */
-    trim->start_offset = MAX(log_start_offset(replica->log), trim->offset);
+    trim->start_offset = MAX(log_local_start(replica->log), trim->offset);
     list_remove(&trim->node);
     replica_trim_next(replica);
     log_unpin(replica->log);

@@ -248,7 +248,7 @@ static void journal_read_run(struct log_job *job)
     struct journal *journal = container_of(job, struct journal, job);
 
     journal->next_offset =
-        MAX(journal->next_offset, log_start_offset(job->log));
+        MAX(journal->next_offset, log_local_start(job->log));
     journal->range_offset = journal->next_offset;
     journal->err = log_read(job->log, journal->next_offset, JOURNAL_READ_BYTES,
                             true, &journal->range);

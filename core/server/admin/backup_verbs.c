@@ -127,7 +127,7 @@ static void backup_measure(struct replica *replica, int32_t known_epoch,
     int64_t end;
 
     ends->leader_epoch = replica_leader_epoch(replica);
-    ends->start = log_start_offset(log);
+    ends->start = log_local_start(log);
     ends->stable = log_stable_end(log);
     ends->purged = log_purged_end(log);
     ends->committed = log_visible_end(log);

@@ -64,7 +64,7 @@ static void log_aborted_answer(struct log_job *job)
                        : err_text(search.err));
     } else {
         /* Read after the search, in case retention has just deleted entries. */
-        log_aborted_write(search.call, log_start_offset(job->log),
+        log_aborted_write(search.call, log_local_start(job->log),
                           &search.found);
         admin_done(search.call);
     }

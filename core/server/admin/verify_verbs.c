@@ -112,7 +112,7 @@ static void verify_write_copy(struct admin_call *call, struct json *row,
         return;
     }
     JSON_ADD(row, JSON_WORD("state", "open"),
-             JSON_NUMBER_OR_NULL("start", log_start_offset(log)),
+             JSON_NUMBER_OR_NULL("start", log_local_start(log)),
              JSON_NUMBER_OR_NULL("committed", log_visible_end(log)),
              JSON_NUMBER_OR_NULL("end", log_end_offset(log)),
              JSON_NUMBER("bytes", log_bytes(log)));

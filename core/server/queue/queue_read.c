@@ -285,7 +285,7 @@ static bool read_plain_records(struct read_run *run, struct read_piece *piece,
 static uint32_t read_guess_bytes(const struct read_run *run, struct log *log)
 {
     int64_t span = render_queue_end(&run->queue) - run->queue.found.end;
-    int64_t all = MAX(log_end_offset(log) - log_start_offset(log), span);
+    int64_t all = MAX(log_end_offset(log) - log_local_start(log), span);
     double bytes = 2.0 * (double)log_bytes(log) * (double)span / (double)all;
 
     return (uint32_t)MIN(bytes + READ_SPARE_BYTES, (double)READ_BYTES);

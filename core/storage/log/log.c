@@ -73,7 +73,7 @@ void log_set_end(struct log *log, int64_t offset)
 
 void log_check(const struct log *log)
 {
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
     int64_t visible = log_visible_end(log);
 
     must(start <= visible);
@@ -313,7 +313,7 @@ static enum err log_open_as(struct env *env, const struct log_options *options,
     log->defers_syncs = false;
     log_open_flush(log, options);
     log_publish(log);
-    log_show(log, log_start_offset(log));
+    log_show(log, log_local_start(log));
     log_show_last_epoch(log);
     log_check(log);
     log_damage_open(log);
@@ -697,9 +697,14 @@ int64_t log_flushed_end(const struct log *log)
     return atomic_load_explicit(&log->view.flushed, memory_order_acquire);
 }
 
-int64_t log_start_offset(const struct log *log)
+int64_t log_local_start(const struct log *log)
 {
     return atomic_load_explicit(&log->view.start, memory_order_acquire);
+}
+
+int64_t log_start_offset(const struct log *log)
+{
+    return log_local_start(log);
 }
 
 int64_t log_segment_base(const struct log *log, int64_t offset)

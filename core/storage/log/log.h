@@ -230,6 +230,9 @@ void log_set_visible_end(struct log *log, int64_t offset);
 int64_t log_end_offset(const struct log *log);
 int64_t log_visible_end(const struct log *log);
 int64_t log_flushed_end(const struct log *log);
+/* The first offset on this disk. Replication, repair and recovery go by it. */
+int64_t log_local_start(const struct log *log);
+/* The first offset for clients. */
 int64_t log_start_offset(const struct log *log);
 /* Owner loop. The base offset of the segment that holds offset. */
 int64_t log_segment_base(const struct log *log, int64_t offset);

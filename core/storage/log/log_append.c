@@ -345,7 +345,7 @@ enum err log_roll(struct log *log, struct why *why)
     log->queued_wall_ms = fresh->created_ms; /* or its age would be negative */
     log->unchanged = false;
     log->must_roll = false;
-    err = log_mark_start(log, log_start_offset(log), NULL);
+    err = log_mark_start(log, log_local_start(log), NULL);
     (void)err; /* the next roll tries again */
     log_push_segment(log, fresh);
     log_publish(log);

@@ -144,10 +144,10 @@ static bool change_lower_to_cut(struct log_change *change)
     uint32_t at;
 
     change->is_prepared =
-        change->order.offset >= log_start_offset(log) &&
+        change->order.offset >= log_local_start(log) &&
         change->order.offset < log->end_offset &&
         !log_cut_mark(log, change->order.offset, &at, &change->mark, NULL) &&
-        change->mark.offset >= log_start_offset(log) &&
+        change->mark.offset >= log_local_start(log) &&
         change_may_lower(change);
     if (!change->is_prepared) {
         return true;
@@ -243,7 +243,7 @@ static bool change_store_point(struct log_change *change)
 
     log->needs_sync = false;
     if (change->has_start) { /* without a mark, log-start counts */
-        (void)!log_mark_start(log, log_start_offset(log), NULL);
+        (void)!log_mark_start(log, log_local_start(log), NULL);
     }
     flush_release_point(&log->flush);
     flush_point_now(&log->flush);
@@ -321,7 +321,7 @@ static void change_withdraw_start(struct log_change *change)
     }
     point_unlock_files(&log->flush.point);
     if (!change->has_start) {
-        (void)!log_mark_start(log, log_start_offset(log), NULL);
+        (void)!log_mark_start(log, log_local_start(log), NULL);
     }
 }
 

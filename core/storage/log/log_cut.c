@@ -192,7 +192,7 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
     if (err) {
         return log_cut_failed(log, err, why);
     }
-    if (offset < log_start_offset(log)) {
+    if (offset < log_local_start(log)) {
         return log_restart_at(log, offset, why);
     }
     err = log_cut_mark(log, offset, &at, &mark, why);
@@ -204,9 +204,9 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
         end.offset = end.base = MIN(damage.to, offset);
         end.position = 0;
     }
-    if (end.offset < log_start_offset(log)) {
+    if (end.offset < log_local_start(log)) {
         /* The start lies inside the batch that goes. */
-        return log_restart_at(log, log_start_offset(log), why);
+        return log_restart_at(log, log_local_start(log), why);
     }
     if (log_visible_end(log) >= end.offset) {
         view_set_visible(&log->view, end);
@@ -312,7 +312,7 @@ static void log_drop_oldest(struct log *log, uint32_t count)
     if (count == 0) {
         return;
     }
-    start = MAX(log->segments[count]->base, log_start_offset(log));
+    start = MAX(log->segments[count]->base, log_local_start(log));
     if (log_mark_deletion(log, start, &why)) {
         trace(TRACE_WARN, "old segments stay for now: %s", why.text);
         return;
@@ -402,7 +402,7 @@ static uint32_t log_note_expired(struct log *log, uint32_t count,
 {
     log->expired_end = count == 0 ? 0 : log_segment_end(log, count - 1);
     while (count > 0 &&
-           log_segment_end(log, count - 1) > log_start_offset(log)) {
+           log_segment_end(log, count - 1) > log_local_start(log)) {
         count--;
         *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
     }
@@ -414,7 +414,7 @@ static uint32_t log_note_expired(struct log *log, uint32_t count,
 static uint32_t log_count_allowed(struct log *log, uint32_t count,
                                   int64_t *next_ms)
 {
-    int64_t limit = MAX(log->expiry.limit, log_start_offset(log));
+    int64_t limit = MAX(log->expiry.limit, log_local_start(log));
     uint32_t allowed = count;
     struct why why;
 
@@ -448,7 +448,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     struct retain_limits limits = {
         .retention_ms = log->config.retention_ms,
         .retention_bytes = log->config.retention_bytes,
-        .start_offset = log_start_offset(log),
+        .start_offset = log_local_start(log),
         .safe_end = MIN(log_stable_end(log), log_flushed_end(log)),
         .retain = retain && log->config.retain};
     struct retain_segment *list;
@@ -530,7 +530,7 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
 {
     enum err err;
 
-    if (offset <= log_start_offset(log)) {
+    if (offset <= log_local_start(log)) {
         return ERR_NONE;
     }
     if (offset > log_visible_end(log)) {
@@ -552,7 +552,7 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
 static void log_keep_trimmed_producers(struct log *log)
 {
     struct point_file *state =
-        log_start_offset(log) > log_active(log)->base
+        log_local_start(log) > log_active(log)->base
             ? log_state_file(log, NULL, log->end_offset, true)
             : NULL;
     struct why why;
@@ -569,7 +569,7 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
     int64_t next_ms;
     enum err err;
 
-    if (offset <= log_start_offset(log)) {
+    if (offset <= log_local_start(log)) {
         return ERR_NONE;
     }
     must(offset <= log_visible_end(log));

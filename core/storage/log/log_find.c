@@ -162,7 +162,7 @@ enum err log_find_time(struct log *log, int64_t timestamp_ms,
     struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
                             .list = list,
-                            .start_offset = log_start_offset(log),
+                            .start_offset = log_local_start(log),
                             .visible = visible,
                             .time = timestamp_ms,
                             .out = out};
@@ -221,7 +221,7 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
     struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
                             .list = list,
-                            .start_offset = log_start_offset(log),
+                            .start_offset = log_local_start(log),
                             .visible = visible,
                             .time = -1,
                             .out = out};
@@ -334,7 +334,7 @@ static enum err log_back_step(struct log_back *back)
 struct log_hidden log_find_hidden(struct log *log, int64_t end,
                                   struct log_hidden known, int32_t batches_max)
 {
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
     struct log_back back = {.log = log,
                             .list = view_take(&log->view),
                             .hidden = {.from = end, .to = end},

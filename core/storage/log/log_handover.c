@@ -274,7 +274,7 @@ enum err log_rewind(struct log *log, int64_t offset)
     struct point_file *state = log_state_file(log, NULL, offset, true);
     enum err err;
 
-    must(log_start_offset(log) == log->end_offset && offset < log->end_offset);
+    must(log_local_start(log) == log->end_offset && offset < log->end_offset);
     err = log_restart_at(log, offset, NULL);
     if (!err && state != NULL && log_lacks_producers(log)) {
         err = log_import_producers(log, str_sub(state->bytes, state->count));

@@ -360,7 +360,7 @@ void log_read_piece(struct log_piece_read *read)
 {
     struct log *log = read->log;
     struct log_piece_job *job = MEM_NEW(struct log_piece_job);
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
 
     must(log->state == LOG_OPEN && read->from < read->to);
     read->job = job;

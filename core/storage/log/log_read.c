@@ -665,7 +665,7 @@ static enum err log_read_in(struct log *log, const struct log_sight *sight,
     enum err err = ERR_NONE;
 
     *out = (struct log_range){.fd = -1};
-    if (offset < log_start_offset(log) ||
+    if (offset < log_local_start(log) ||
         (offset > visible.offset && offset > log_end_offset(log))) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
@@ -747,7 +747,7 @@ static enum err log_read_written_in(const struct log_snapshot *snapshot,
     enum err err = ERR_NONE;
 
     *out = (struct log_range){.fd = -1};
-    if (offset < log_start_offset(log) || offset > end.offset) {
+    if (offset < log_local_start(log) || offset > end.offset) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     if (offset == end.offset) {
@@ -826,7 +826,7 @@ static uint64_t log_bytes_before(struct log *log, struct view_end *end,
     uint64_t bytes;
     enum err err = ERR_NONE;
 
-    if (offset < log_start_offset(log) || offset >= visible.offset ||
+    if (offset < log_local_start(log) || offset >= visible.offset ||
         list == NULL) {
         return 0;
     }

@@ -867,7 +867,7 @@ static enum err log_rebuild_read_epochs(struct log *log, int64_t to,
                                         const struct epochs *other,
                                         bool *agrees)
 {
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
     struct segment_spot first;
     enum err err = log_rebuild_batch_at(log, start, &first);
 
@@ -941,7 +941,7 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted,
  * damaged. A partial list would let a replica with a fork supply the rest. */
 static enum err log_rebuild_first_epochs(struct log *log)
 {
-    int64_t from = log_start_offset(log);
+    int64_t from = log_local_start(log);
     int64_t to = log->epochs.count > 0 ? epochs_first_start(&log->epochs)
                                        : log->end_offset;
     struct epochs seen = {0};

@@ -588,7 +588,7 @@ static enum err log_recover_list(struct log_recover *r,
 {
     struct log *log = r->b.log;
     struct recover_list list = log_segments_list(log, log->loaded.base);
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
     enum err err = ERR_NONE;
 
     log->listed.point_base = log->loaded.base;
@@ -654,7 +654,7 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
         log_recover_check_epochs(r);
     }
     if (r->folder.doubts_epochs || (has_copies && r->b.learns_epochs &&
-                                    log->end_offset > log_start_offset(log))) {
+                                    log->end_offset > log_local_start(log))) {
         err = log_rebuild_epochs(&r->b, &r->folder.doubted, &end);
     }
     if (err) {
@@ -812,7 +812,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
         err = log_recover_epochs(&r, why);
     }
     if (!err) {
-        if (log_cut_epochs(log, log_start_offset(log), INT64_MAX)) {
+        if (log_cut_epochs(log, log_local_start(log), INT64_MAX)) {
             r.b.epochs_changed = true;
         }
         err = log_replay(log, &report->scanned_bytes, why);
@@ -824,7 +824,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
     }
     if (!err && (r.folder.has_guessed_epochs ||
                  (options->has_copies &&
-                  epochs_first_start(&log->epochs) > log_start_offset(log)))) {
+                  epochs_first_start(&log->epochs) > log_local_start(log)))) {
         log_rebuild_complete_epochs(log);
     }
     err = err ? err : log_recover_clean_end(&r, why);
@@ -834,7 +834,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
     log->unchanged = !r.b.last_read || log->loaded.offset < 0 ||
                      log->loaded.seal != SMALL_FILES_SEAL_OLD;
     log_folder_fini(&r.folder);
-    report->start_offset = err ? -1 : log_start_offset(log);
+    report->start_offset = err ? -1 : log_local_start(log);
     report->end_offset = log->end_offset;
     return err;
 }

@@ -370,7 +370,7 @@ enum err log_repair_begin(struct log_repair *repair)
     if (log->repair != NULL) {
         return ERR_BUSY;
     }
-    repair->from = MAX(repair->from, log_start_offset(log));
+    repair->from = MAX(repair->from, log_local_start(log));
     repair->to = MIN(repair->to, log->end_offset);
     if (repair->from >= repair->to) {
         return ERR_OFFSET_OUT_OF_RANGE;
@@ -414,7 +414,7 @@ static void log_repair_widen(struct log_repair_job *job,
     struct log_repair *repair = job->repair;
     struct repair_run *run = job->run;
     struct compact_level own = run->own;
-    int64_t start = MIN(log_start_offset(job->log), piece->from);
+    int64_t start = MIN(log_local_start(job->log), piece->from);
 
     job->has_first = true;
     job->first =

@@ -540,7 +540,7 @@ enum err log_repair_run_merge(struct repair_run *run, bool *done,
 static bool repair_run_replaces(const struct repair_run *run,
                                 const struct segment_damage *bad)
 {
-    int64_t from = MAX(bad->offset, log_start_offset(run->log));
+    int64_t from = MAX(bad->offset, log_local_start(run->log));
     struct repair_range covered = repair_run_covered(run, from);
 
     return !run->accepts_loss && covered.from <= from &&

@@ -379,7 +379,7 @@ void repair_txns_install(const struct repair_run *run)
         struct segment *segment = log->segments[i];
 
         if (segment->base >= end && replays) {
-            segment_aborts_doubt(segment, log_start_offset(log));
+            segment_aborts_doubt(segment, log_local_start(log));
         }
         if (segment->base >= end &&
             segment_aborts_summary(segment).doubt_from < INT64_MAX) {

@@ -109,7 +109,7 @@ int64_t log_stable_end(const struct log *log)
 {
     int64_t stable = view_end_offset(&log->view.stable);
 
-    return MAX(stable, log_start_offset(log));
+    return MAX(stable, log_local_start(log));
 }
 
 int64_t log_stable_holder(const struct log *log)
@@ -123,8 +123,8 @@ static struct view_mark log_txn_mark(struct log *log, int64_t offset,
 {
     uint32_t at = log->segment_count - 1;
 
-    if (offset <= log_start_offset(log)) {
-        offset = log_start_offset(log); /* readers get nothing */
+    if (offset <= log_local_start(log)) {
+        offset = log_local_start(log); /* readers get nothing */
         return (struct view_mark){.offset = offset, .base = offset};
     }
     if (position == 0) {
@@ -155,7 +155,7 @@ void log_show_stable(struct log *log, bool has_moved)
                                   : -1,
                               memory_order_relaxed);
     }
-    if (!has_moved && MAX(MIN(first, mark.offset), log_start_offset(log)) ==
+    if (!has_moved && MAX(MIN(first, mark.offset), log_local_start(log)) ==
                           view_end_offset(&log->view.stable)) {
         return;
     }
@@ -214,7 +214,7 @@ enum err log_find_aborted(struct log *log, int64_t from, int64_t to,
  * counts. That is rare in an open transaction, which retention spares. */
 bool log_may_lack_marker(struct log *log, int64_t offset)
 {
-    return offset < log_start_offset(log) ||
+    return offset < log_local_start(log) ||
            (log->replayed_damage &&
             log_damage_in(log, offset, log->end_offset, NULL));
 }

@@ -192,7 +192,7 @@ static void verify_run(struct work *work)
     if (!verify->err && !job->fault && job->damage.end_offset == 0) {
         verify->err = verify_indexes(job);
     }
-    if (verify->begin <= MAX(job->segment->base, log_start_offset(job->log))) {
+    if (verify->begin <= MAX(job->segment->base, log_local_start(job->log))) {
         job->has_bad_state =
             !verify_state_is_sound(job->log, job->segment->base);
         verify->err = verify->err ? verify->err : verify_aborts(job);
@@ -250,7 +250,7 @@ static void verify_choose(struct verify_job *job)
 {
     struct verify *verify = job->verify;
     struct log *log = job->log;
-    int64_t from = MAX(verify->from, log_start_offset(log));
+    int64_t from = MAX(verify->from, log_local_start(log));
     struct log_damage known = {.from = verify->to};
     bool has_damage = log_damage_in(log, from, verify->to, &known);
 

@@ -301,7 +301,7 @@ static bool files_epochs_differ(const struct epochs *a, const struct epochs *b,
 static bool files_epochs_are_wrong(const struct files *f)
 {
     const struct log *log = f->job->log;
-    int64_t start = log_start_offset(log);
+    int64_t start = log_local_start(log);
 
     return !log->no_epochs &&
            (f->has_bad_epochs ||
@@ -336,13 +336,13 @@ static bool files_start_is_wrong(const struct files *f)
     const struct log *log = f->job->log;
 
     return f->has_bad_start || MAX(f->stored_start, f->start_base) < f->start ||
-           f->stored_start > MAX(log_start_offset(log),
+           f->stored_start > MAX(log_local_start(log),
                                  atomic_load(&log->listed.asked_start));
 }
 
 static enum err files_rewrite_start(struct files *f, struct why *why)
 {
-    return log_save_start(f->job->log, log_start_offset(f->job->log), why);
+    return log_save_start(f->job->log, log_local_start(f->job->log), why);
 }
 
 static bool files_clean_is_wrong(const struct files *f)
@@ -570,7 +570,7 @@ void verify_files(struct verify_job *job,
     f->next = next;
     f->mark = -1;
     f->saw_change = log->change != NULL;
-    f->start = log_start_offset(log);
+    f->start = log_local_start(log);
     f->first_base = log->segments[0]->base;
     /* A power cut can bring back segments that retention has deleted. */
     for (uint32_t i = 0;

@@ -232,7 +232,7 @@ static enum err restorer_finish(struct restorer *r, struct why *why)
         err = restorer_append(r, str_sub(marker, sizeof(marker)), why);
     }
     log_set_visible_end(r->log, log_end_offset(r->log));
-    if (!err && start > log_start_offset(r->log)) {
+    if (!err && start > log_local_start(r->log)) {
         err = log_store_start(r->log, start, why);
         err = err ? err : log_raise_start(r->log, start, why);
     }

@@ -125,7 +125,7 @@ static void retention_runs_while_a_cut_waits_for_room(void **state)
     one.config.retention_ms = 1;
     log_configure(one.log, &one.config);
     (void)log_retain(one.log, one.clock.wall_start_ms);
-    assert_true(log_start_offset(one.log) > 0);
+    assert_true(log_local_start(one.log) > 0);
     make_room();
     assert_int_equal(change_err, ERR_NONE);
     end_after_power_cut(CUT);

@@ -111,7 +111,7 @@ struct seen {
 static struct seen look(struct one_log *one)
 {
     struct arena arena = {0};
-    struct seen seen = {.end = log_start_offset(one->log)};
+    struct seen seen = {.end = log_local_start(one->log)};
     size_t bytes = 0;
     uint8_t *all = one_read(one, seen.end, 400, &bytes);
     struct batch_header h;
@@ -225,7 +225,7 @@ static void log_compact_keeps_the_latest_of_each_key(void **state)
     assert_int_equal(before.records, 20 * KEYS);
     assert_true(after.records < 3 * KEYS); /* the active segment has some */
     assert_int_equal(after.end, before.end);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     assert_true(log_bytes(one.log) < bytes / 5);
     assert_int_equal(check_files(&one).segments, 2);
     for (int clean = 0; clean < 2; clean++) {
@@ -632,7 +632,7 @@ static void interrupt(enum meanwhile what, int64_t after_us)
     } else if (what == RAISE) {
         assert_int_equal(one_raise_start(&one, 70), ERR_NONE);
         simclock_run_for_ms(&one.clock, 5000);
-        assert_int_equal(log_start_offset(one.log), 70);
+        assert_int_equal(log_local_start(one.log), 70);
     }
     one_show(&one);
     seen = look(&one);
@@ -680,11 +680,11 @@ static void log_compact_and_retention_take_turns(void **state)
     simclock_run_for_ms(&one.clock, 2 * HOUR_MS);
     simenv_run(one.simenv, do_compact, &one);
     simenv_run(one.simenv, do_retain, &one);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     simclock_run_for_ms(&one.clock, 5000);
     assert_true(look(&one).records < 3 * KEYS);
     simenv_run(one.simenv, do_retain, &one);
-    assert_int_equal(log_start_offset(one.log), log_end_offset(one.log));
+    assert_int_equal(log_local_start(one.log), log_end_offset(one.log));
     one_close(&one);
     one_fini(&one);
 }

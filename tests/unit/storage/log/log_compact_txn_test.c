@@ -138,7 +138,7 @@ static void retention_stops_at_an_open_transaction(void **state)
     txn_write(&one, "0aa | 0ab 1ac | 0ad | 0ae");
     simenv_run(one.simenv, do_retain, &one);
     one_settle(&one);
-    assert_int_equal(log_start_offset(one.log), 1);
+    assert_int_equal(log_local_start(one.log), 1);
     assert_int_equal(one_raise_start(&one, 3), ERR_NONE);
     assert_int_equal(log_stable_end(one.log), 3);
     txn_write(&one, "1aX 1!");

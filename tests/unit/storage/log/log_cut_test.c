@@ -128,7 +128,7 @@ static void log_restarts_elsewhere(void **state)
 
         fill(&one, 5, 6);
         assert_int_equal(log_restart_at(one.log, offsets[i], NULL), ERR_NONE);
-        assert_int_equal(log_start_offset(one.log), offsets[i]);
+        assert_int_equal(log_local_start(one.log), offsets[i]);
         assert_int_equal(log_end_offset(one.log), offsets[i]);
         assert_int_equal(log_visible_end(one.log), offsets[i]);
         assert_int_equal(one_put(&one, (struct one_batch){.count = 3}),
@@ -152,11 +152,11 @@ static void log_start_is_raised_durably(void **state)
 
     fill(&one, 6, 6);
     assert_int_equal(one_raise_start(&one, 35), ERR_NONE);
-    assert_int_equal(log_start_offset(one.log), 35);
+    assert_int_equal(log_local_start(one.log), 35);
     assert_int_equal(log_read(one.log, 34, 1000, true, &range),
                      ERR_OFFSET_OUT_OF_RANGE);
     assert_int_equal(one_raise_start(&one, 20), ERR_NONE);
-    assert_int_equal(log_start_offset(one.log), 35);
+    assert_int_equal(log_local_start(one.log), 35);
     assert_int_equal(one_raise_start(&one, 61), ERR_OFFSET_OUT_OF_RANGE);
     assert_int_equal(one_count(&one, 35, 2000), 30); /* the whole batch */
     /* The first segment is gone, and after a while its bytes are. */
@@ -184,9 +184,9 @@ static void log_retains_by_size(void **state)
     (void)log_retain(one.log, 2000);
     assert_true(log_bytes(one.log) >= 10000);
     assert_true(log_bytes(one.log) < 13000);
-    assert_true(log_start_offset(one.log) > 0);
-    assert_int_equal(one_count(&one, log_start_offset(one.log), 2000),
-                     200 - log_start_offset(one.log));
+    assert_true(log_local_start(one.log) > 0);
+    assert_int_equal(one_count(&one, log_local_start(one.log), 2000),
+                     200 - log_local_start(one.log));
     one_close(&one);
     one_open(&one, true);
     assert_int_equal(one.report.damaged_offset, -1);
@@ -203,12 +203,12 @@ static void log_retains_by_time_and_tells_when_to_come_back(void **state)
     one.config.retention_ms = 1000;
     log_configure(one.log, &one.config);
     assert_int_equal(log_retain(one.log, 2100), 2109 - 2100 + 1);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     assert_int_equal(log_retain(one.log, 2110), 200);
-    assert_int_equal(log_start_offset(one.log), 20);
+    assert_int_equal(log_local_start(one.log), 20);
     /* All of it, the active one as well. */
     assert_true(log_retain(one.log, 99999) == INT64_MAX);
-    assert_int_equal(log_start_offset(one.log), 60);
+    assert_int_equal(log_local_start(one.log), 60);
     assert_int_equal(log_end_offset(one.log), 60);
     assert_int_equal(one_put(&one, (struct one_batch){.count = 1}), 60);
     one_close(&one);
@@ -228,10 +228,10 @@ static void log_retains_nothing_that_is_not_visible(void **state)
                       (struct one_batch){.count = 10, .value_bytes = 120});
     }
     (void)log_retain(one.log, 99999);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     log_set_visible_end(one.log, 25);
     (void)log_retain(one.log, 99999);
-    assert_int_equal(log_start_offset(one.log), 20);
+    assert_int_equal(log_local_start(one.log), 20);
     one_close(&one);
     one_fini(&one);
 }
@@ -254,9 +254,9 @@ static void log_retains_by_the_files_time_when_batches_have_none(void **state)
     }
     one_show(&one);
     (void)log_retain(one.log, 51000);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     (void)log_retain(one.log, 51001);
-    assert_int_equal(log_start_offset(one.log), 6);
+    assert_int_equal(log_local_start(one.log), 6);
     one_close(&one);
     one_fini(&one);
 }
@@ -406,10 +406,10 @@ static void log_retains_many_segments_in_some_turns(void **state)
     }
     one_show(&one);
     for (; log_retain(one.log, 1) == 0; turns++) {
-        assert_int_equal(log_start_offset(one.log), turns * 16);
+        assert_int_equal(log_local_start(one.log), turns * 16);
     }
     assert_int_equal(turns, 19);
-    assert_int_equal(log_start_offset(one.log), 299);
+    assert_int_equal(log_local_start(one.log), 299);
     one_close(&one);
     one_open(&one, true);
     assert_int_equal(one.report.start_offset, 299);

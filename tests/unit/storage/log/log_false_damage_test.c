@@ -52,7 +52,7 @@ static bool interrupt_restart(int64_t offset, uint64_t call, uint64_t seed)
     fault_arm(&fault, call);
     has_failed = log_restart_at(one.log, offset, NULL) != ERR_NONE;
     assert_sound_after_power_cut(&one, &fault, seed);
-    assert_true(log_start_offset(one.log) == offset ||
+    assert_true(log_local_start(one.log) == offset ||
                 (has_failed && log_end_offset(one.log) >= BATCHES));
     one_close(&one);
     one_fini(&one);

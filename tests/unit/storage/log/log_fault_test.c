@@ -68,8 +68,8 @@ static void check(struct life *life)
                                                      .sequence = sequence}),
                      sequence);
     one_show(one);
-    assert_int_equal(one_count(one, log_start_offset(one->log), 3000),
-                     sequence + 5 - log_start_offset(one->log) / 5 * 5);
+    assert_int_equal(one_count(one, log_local_start(one->log), 3000),
+                     sequence + 5 - log_local_start(one->log) / 5 * 5);
     one_close(one);
 }
 

@@ -429,7 +429,7 @@ static void log_drops_what_is_too_old_though_there_is_no_room_for_a_new_segment(
     simclock_run_for_ms(&one.clock, 3000);
     simdisk_limit(one.sim, 0);
     simenv_run(one.simenv, retain_late, &one);
-    assert_true(log_start_offset(one.log) > 0);
+    assert_true(log_local_start(one.log) > 0);
     simdisk_limit(one.sim, UINT64_MAX);
     one_close(&one);
     one_fini(&one);

@@ -229,7 +229,7 @@ static void expect_list(struct one_log *one, struct log_damage lost)
 static void expect_log(struct one_log *one, struct log_damage lost)
 {
     one_show(one);
-    assert_int_equal(log_start_offset(one->log), START);
+    assert_int_equal(log_local_start(one->log), START);
     assert_int_equal(log_end_offset(one->log), END);
     expect_reads(one, lost);
     expect_list(one, lost);
@@ -434,7 +434,7 @@ static void the_retention_of_an_older_version_is_not_damage(void **state)
     expect_dump(&w.one, (struct log_damage){0});
     one_open(&w.one, true);
     assert_false(log_is_damaged(w.one.log));
-    assert_int_equal(log_start_offset(w.one.log), 32);
+    assert_int_equal(log_local_start(w.one.log), 32);
     world_fini(&w);
 }
 

@@ -108,7 +108,7 @@ static void segments_go_once_their_producers_are_stored(void **state)
         start(&one, 1);
         (i == 0 ? retain_all : roll_and_trim)(&one);
         one_settle(&one);
-        assert_int_equal(log_start_offset(one.log), 2 * COUNT);
+        assert_int_equal(log_local_start(one.log), 2 * COUNT);
         assert_int_equal(one_file_bytes(&one, "00000000000000000000.log"), -1);
         finish(&one);
     }

@@ -711,7 +711,7 @@ static void a_kill_in_a_roll_and_a_power_cut_expire_nothing(void **state)
     one_show(&one);
     (void)log_retain(one.log, batch.timestamp);
     one_settle(&one);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     one_close(&one);
     one_fini(&one);
 }

@@ -213,11 +213,11 @@ static void retention_syncs_what_is_due_and_is_not_on_the_disk(void **state)
     one_settle(&one);
     one_show(&one);
     assert_int_equal(log_retain(one.log, 99999), 1000);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     one_settle(&one);
     assert_int_equal(log_flushed_end(one.log), 5);
     assert_true(log_retain(one.log, 99999) == INT64_MAX);
-    assert_int_equal(log_start_offset(one.log), 5);
+    assert_int_equal(log_local_start(one.log), 5);
     one_close(&one);
     one_fini(&one);
 }

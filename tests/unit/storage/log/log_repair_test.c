@@ -42,7 +42,7 @@ static int count_unreadable(struct one_log *one, struct one_log *good)
 {
     int count = 0;
 
-    for (int64_t at = log_start_offset(one->log); at < log_end_offset(one->log);
+    for (int64_t at = log_local_start(one->log); at < log_end_offset(one->log);
          at += 3) {
         uint8_t bytes[2][BATCH_BYTES];
         struct log *logs[] = {good->log, one->log};
@@ -211,7 +211,7 @@ static void lose_files(enum file_fault fault, uint32_t first, uint32_t end,
     copy_scan(one);
     assert_true(log_is_damaged(one->log));
     copy_heal(one, &pair.source);
-    assert_int_equal(log_start_offset(one->log), 0);
+    assert_int_equal(log_local_start(one->log), 0);
     copy_assert_healed(one, &pair.source);
     pair_end(&pair);
 }
@@ -261,7 +261,7 @@ static void the_start_may_lie_inside_a_missing_batch(void **state)
     assert_damage(&pair.target, 0, 25, 42);
     copy_heal(&pair.target, &pair.source);
     copy_assert_healed(&pair.target, &pair.source);
-    assert_int_equal(log_start_offset(pair.target.log), 25);
+    assert_int_equal(log_local_start(pair.target.log), 25);
     pair_end(&pair);
 }
 

@@ -8,7 +8,7 @@ static void log_that_is_new_is_empty(void **state)
 
     one_init(&one, 1);
     one_open(&one, false);
-    assert_int_equal(log_start_offset(one.log), 0);
+    assert_int_equal(log_local_start(one.log), 0);
     assert_int_equal(log_end_offset(one.log), 0);
     assert_int_equal(log_flushed_end(one.log), 0);
     assert_int_equal(one.report.cut_from_offset, -1);

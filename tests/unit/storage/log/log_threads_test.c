@@ -60,7 +60,7 @@ static void end(struct mail *mail);
 
 static void read_some(struct looker *r)
 {
-    int64_t start = log_start_offset(w.log);
+    int64_t start = log_local_start(w.log);
     int64_t visible = log_visible_end(w.log);
     int64_t offset = start + (int64_t)(fixture_random(&r->random) %
                                        (uint64_t)(visible - start + 1));

@@ -156,7 +156,7 @@ static inline void copy_scan(struct one_log *one)
 {
     int64_t end = log_end_offset(one->log);
 
-    for (int64_t at = log_start_offset(one->log); at < end;) {
+    for (int64_t at = log_local_start(one->log); at < end;) {
         struct log_piece piece = copy_piece(one, at, end, 1 << 20);
 
         if (piece.kind == LOG_PIECE_DAMAGED) {
@@ -319,7 +319,7 @@ static inline int copy_count_files(struct one_log *one, const char *suffix)
 /* Consumers get the same bytes from both, from the first one's start on. */
 static inline void copy_assert_same(struct one_log *one, struct one_log *other)
 {
-    int64_t start = log_start_offset(one->log);
+    int64_t start = log_local_start(one->log);
     size_t counts[2];
     uint8_t *bytes[] = {one_read(one, start, 500, &counts[0]),
                         one_read(other, start, 500, &counts[1])};

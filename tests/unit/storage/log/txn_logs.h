@@ -95,7 +95,7 @@ static inline void txn_reader_take(struct txn_reader *r, const uint8_t *batch,
 static inline const char *txn_read(struct one_log *one)
 {
     struct txn_reader *r = ARENA_NEW(&one->arena, struct txn_reader);
-    int64_t offset = log_start_offset(one->log);
+    int64_t offset = log_local_start(one->log);
 
     while (offset < log_stable_end(one->log)) {
         struct log_range range = {0};

@@ -372,7 +372,7 @@ static void a_segment_below_the_mark_is_no_fault(void **state)
     assert_int_equal(
         small_files_move_mark(one.disk, ONE_FOLDER, 0, SECOND, NULL), ERR_NONE);
     one_open(&one, true);
-    assert_int_equal(log_start_offset(one.log), SECOND);
+    assert_int_equal(log_local_start(one.log), SECOND);
     assert_int_equal(verify_all(&one).rebuilt, 0);
     one_close(&one);
     one_fini(&one);
@@ -407,7 +407,7 @@ static void a_wrong_small_file_is_written_again(void **state)
         expect_sound(&one, BATCHES - 2);
         one_kill(&one);
         one_open(&one, false);
-        assert_int_equal(log_start_offset(one.log), 4);
+        assert_int_equal(log_local_start(one.log), 4);
         assert_int_equal(log_epoch_of(one.log, 4), 3);
         expect_sound(&one, BATCHES - 2);
         stop(&one);
@@ -528,7 +528,7 @@ static void change_something(void *arg)
         assert_int_equal(
             log_truncate(log, MAX(log_end_offset(log) - 15, 0), NULL), 0);
     } else if (luck % 40 == 1) {
-        assert_int_equal(one_raise_start(one, MIN(log_start_offset(log) + 3,
+        assert_int_equal(one_raise_start(one, MIN(log_local_start(log) + 3,
                                                   log_visible_end(log))),
                          ERR_NONE);
     } else if (luck % 40 == 2) {

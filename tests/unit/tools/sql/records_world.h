@@ -155,7 +155,7 @@ static inline void world_show(struct world *world)
     struct dump_counts counts;
 
     one_show(&world->one);
-    world->log_start = log_start_offset(world->one.log);
+    world->log_start = log_local_start(world->one.log);
     world->high_watermark = log_end_offset(world->one.log);
     world->unstable = world->high_watermark - log_stable_end(world->one.log);
     partition_live_forget(world->options.partitions);
