@@ -93,6 +93,30 @@ void digest_hmac(enum digest_kind kind, struct str key, struct str text,
     }
 }
 
+struct digest_stream *digest_begin(enum digest_kind kind)
+{
+    EVP_MD *hash = EVP_MD_fetch(NULL, digest_name(kind), NULL);
+    EVP_MD_CTX *run = EVP_MD_CTX_new();
+
+    if (hash == NULL) {
+        hash = EVP_MD_fetch(digest_fall_back(), digest_name(kind), NULL);
+    }
+    must(run != NULL && EVP_DigestInit_ex2(run, hash, NULL) == 1);
+    EVP_MD_free(hash);
+    return (struct digest_stream *)run;
+}
+
+void digest_add(struct digest_stream *stream, struct str piece)
+{
+    must(EVP_DigestUpdate((EVP_MD_CTX *)stream, piece.ptr, piece.len) == 1);
+}
+
+void digest_end(struct digest_stream *stream, uint8_t *out)
+{
+    must(EVP_DigestFinal_ex((EVP_MD_CTX *)stream, out, NULL) == 1);
+    EVP_MD_CTX_free((EVP_MD_CTX *)stream);
+}
+
 void digest_pbkdf2(enum digest_kind kind, struct str password, struct str salt,
                    int32_t iterations, uint8_t *out)
 {

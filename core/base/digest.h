@@ -27,6 +27,14 @@ size_t digest_bytes(enum digest_kind kind);
 void digest_hash(enum digest_kind kind, struct str text, uint8_t *out);
 void digest_hmac(enum digest_kind kind, struct str key, struct str text,
                  uint8_t *out);
+
+/* The hash of a text that comes in pieces. */
+struct digest_stream;
+struct digest_stream *digest_begin(enum digest_kind kind);
+void digest_add(struct digest_stream *stream, struct str piece);
+/* Frees the stream. */
+void digest_end(struct digest_stream *stream, uint8_t *out);
+
 /* PBKDF2, RFC 8018. Slow by design: about a microsecond an iteration. */
 void digest_pbkdf2(enum digest_kind kind, struct str password, struct str salt,
                    int32_t iterations, uint8_t *out);

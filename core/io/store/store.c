@@ -2,7 +2,6 @@
 #include "io/store/store_private.h"
 
 #include "base/mem.h"
-#include "base/must.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -22,6 +21,12 @@ struct store *store_open(const struct store_options *options)
             *texts[i] = arena_str(&store->arena, str_of(*texts[i])).ptr;
         }
     }
+    if (copy->url != NULL) {
+        must(store_url_parse(copy->url, &store->arena, &store->url) == NULL);
+    }
+    if (copy->role != STORE_ROLE_NONE) {
+        store->lease = store_role_open();
+    }
     return store;
 }
 
@@ -33,6 +38,7 @@ void store_cancel(struct store *store)
 void store_close(struct store *store)
 {
     if (store != NULL) {
+        store_role_close(store->lease);
         arena_reset(&store->arena);
         mem_free(store);
     }
@@ -54,7 +60,10 @@ struct store_client *store_client_open(struct store *store)
 
 void store_client_close(struct store_client *client)
 {
-    mem_free(client);
+    if (client != NULL) {
+        store_curl_close(client->connection);
+        mem_free(client);
+    }
 }
 
 enum err store_fail(struct store_failure *failure, enum err err,
@@ -124,18 +133,28 @@ static enum err store_begin(struct store_client *client, const char *name,
     return store_check_cancel(client->store, failure);
 }
 
+/* A call can succeed after a step that has failed. */
+static enum err store_end(enum err err, struct store_failure *failure)
+{
+    if (!err) {
+        *failure = (struct store_failure){0};
+    }
+    return err;
+}
+
 enum err store_put(struct store_client *client, const char *name,
                    struct store_body *body, struct store_failure *failure)
 {
     enum err err = store_begin(client, name, failure);
 
-    return err ? err : store_folder_put(client->store, name, body, failure);
+    if (err) {
+        return err;
+    }
+    err = client->store->options.url != NULL
+              ? store_s3_put(client, name, body, failure)
+              : store_folder_put(client->store, name, body, failure);
+    return store_end(err, failure);
 }
-
-struct store_memory {
-    struct store_body body;
-    const char *bytes;
-};
 
 static enum err store_read_memory(struct store_body *body, uint64_t position,
                                   struct str *out, struct why *why)
@@ -147,10 +166,15 @@ static enum err store_read_memory(struct store_body *body, uint64_t position,
     return ERR_NONE;
 }
 
+struct store_memory store_memory_of(struct str bytes)
+{
+    return (struct store_memory){{bytes.len, store_read_memory}, bytes.ptr};
+}
+
 enum err store_put_bytes(struct store_client *client, const char *name,
                          struct str bytes, struct store_failure *failure)
 {
-    struct store_memory memory = {{bytes.len, store_read_memory}, bytes.ptr};
+    struct store_memory memory = store_memory_of(bytes);
 
     return store_put(client, name, &memory.body, failure);
 }
@@ -162,9 +186,14 @@ enum err store_get_range(struct store_client *client, const char *name,
     enum err err = store_begin(client, name, failure);
 
     must(range.bytes > 0);
-    return err ? err
-               : store_folder_get_range(client->store, name, range, into,
-                                        failure);
+    if (err) {
+        return err;
+    }
+    err =
+        client->store->options.url != NULL
+            ? store_s3_get_range(client, name, range, into, failure)
+            : store_folder_get_range(client->store, name, range, into, failure);
+    return store_end(err, failure);
 }
 
 enum err store_get(struct store_client *client, const char *name,
@@ -172,7 +201,13 @@ enum err store_get(struct store_client *client, const char *name,
 {
     enum err err = store_begin(client, name, failure);
 
-    return err ? err : store_folder_get(client->store, name, sink, failure);
+    if (err) {
+        return err;
+    }
+    err = client->store->options.url != NULL
+              ? store_s3_get(client, name, sink, failure)
+              : store_folder_get(client->store, name, sink, failure);
+    return store_end(err, failure);
 }
 
 enum err store_delete(struct store_client *client, const char *name,
@@ -180,5 +215,11 @@ enum err store_delete(struct store_client *client, const char *name,
 {
     enum err err = store_begin(client, name, failure);
 
-    return err ? err : store_folder_delete(client->store, name, failure);
+    if (err) {
+        return err;
+    }
+    err = client->store->options.url != NULL
+              ? store_s3_delete(client, name, failure)
+              : store_folder_delete(client->store, name, failure);
+    return store_end(err, failure);
 }

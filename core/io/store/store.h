@@ -57,7 +57,12 @@ struct store_sink {
                       struct why *why);
 };
 
-/* Copies the options. Touches no file, library or network. */
+/* Loads libcurl, which only a store with a URL needs. The first request does so
+ * too. Errors: ERR_UNSUPPORTED (why names the package). */
+MUST_USE enum err store_load_library(struct why *why);
+
+/* Copies the options, which the settings have checked. Touches no file, library
+ * or network. */
 struct store *store_open(const struct store_options *options);
 /* Running and later calls fail soon, with ERR_CANCELLED. */
 void store_cancel(struct store *store);
