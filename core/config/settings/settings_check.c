@@ -171,7 +171,9 @@ static bool settings_store_number(struct settings_work *work,
     if (setting->type == SETTING_DURATION &&
         settings_check_months(work, given,
                               settings_ends_with(setting->path, "retention") ||
-                                  strcmp(setting->path, "history.keep") == 0) &&
+                                  strcmp(setting->path, "history.keep") == 0 ||
+                                  strcmp(setting->path, "tier.keep_deleted") ==
+                                      0) &&
         base == work->out) {
         number = setting->max; /* so that no rows are deleted */
     }

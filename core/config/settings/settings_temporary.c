@@ -1,8 +1,8 @@
 /* settings_temporary.c - the settings of `serve --temporary`.
  *
  * Tests often use the config of production for its topics and plugins. Their
- * broker must not take its ports, join its cluster or run its mirrors. It keeps
- * the schema registry, on a free port. */
+ * broker must not take its ports, join its cluster, run its mirrors or become
+ * the owner of its store. It keeps the schema registry, on a free port. */
 #include "config/settings/settings_take.h"
 
 #include "base/synonym.h"
@@ -21,6 +21,24 @@ static bool settings_declares_registry(const struct settings_work *work)
         }
     }
     return false;
+}
+
+static void settings_drop_tier(struct settings_work *work)
+{
+    bool has_tier = false;
+
+    for (size_t i = 0; i < settings_scalar_count; i++) {
+        if (strncmp(settings_scalars[i].path, "tier.", strlen("tier.")) == 0) {
+            has_tier |= work->scalars[i].source != SETTING_NOT_GIVEN;
+            work->scalars[i] = (struct setting_given){0};
+        }
+    }
+    if (has_tier) {
+        complaint_add(&work->warnings,
+                      (struct value_place){work->input->config_path, 0}, NULL,
+                      "a temporary broker ignores the table tier; give it a "
+                      "store of its own with --set tier.folder=FOLDER");
+    }
 }
 
 void settings_take_temporary(struct settings_work *work)
@@ -43,6 +61,7 @@ void settings_take_temporary(struct settings_work *work)
             "cluster; --set still changes them. It runs no mirrors, and "
             "serves a declared registry on a free port");
     }
+    settings_drop_tier(work);
     work->keeps_registry = settings_declares_registry(work);
     memset(work->listeners, 0, sizeof(work->listeners));
     work->listener_count = 0;

@@ -213,7 +213,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     narrow = [line.removeprefix("narrow = {").removesuffix("}")
               for line in examples["Partitioners"][4:]]
     (tmp_path / "config.lua").write_text("\n".join([
-        *examples["Broker"],
+        *(line for line in examples["Broker"] if not line.startswith("tier.")),
         f"security.users.a = {{ {password}, {roles} }}",
         f"security.users.b = {{ {state} }}",
         *(f"table.insert(security.acls, {acl})" for acl in acls),
@@ -248,6 +248,15 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  b = {{ assignor = {{ 'lag-aware', {unassigned} }} }} }}"]))
     done = run(tmp_path, "config", "check")
     assert (done.returncode, done.stderr) == (0, ""), done.stderr
+    for name in "s3.key", "s3-ca.crt":
+        (tmp_path / name).write_text("text")
+    for left_out in ("url|region|.*_key|role|ca |allow", "folder|role",
+                     "folder|.*_key"):
+        (tmp_path / "config.lua").write_text("\n".join(
+            line for line in examples["Broker"]
+            if re.match(rf"tier\.(?!{left_out})", line)))
+        done = run(tmp_path, "config", "check", "--data", "data", S3_ID="id")
+        assert done.returncode == 0, done.stderr
 
 
 def test_a_check_opens_no_port_and_no_folder(tmp_path):

@@ -51,6 +51,9 @@ static void every_setting_is_named_when_it_changes(void **state)
             strncmp(setting->path, "security.oauth.", 15) == 0) {
             continue; /* settings_security_test.c */
         }
+        if (strncmp(setting->path, "tier.", 5) == 0) {
+            continue; /* they need each other: see below */
+        }
         if (setting->type == SETTING_PEERS || setting->type == SETTING_SECRET) {
             continue; /* they need each other: settings_cluster_test.c */
         }
@@ -62,6 +65,62 @@ static void every_setting_is_named_when_it_changes(void **state)
         settings_free(after);
     }
     settings_free(before);
+}
+
+static void a_change_of_the_store_needs_a_restart(void **state)
+{
+    const char *const sets[] = {
+        "tier.url=https://s3.example/b", "tier.region=r",
+        "tier.access_key=env:A",         "tier.secret_key=env:B",
+        "tier.secret_key=env:C",         "tier.cache=1GiB"};
+    const char *const folder[] = {"tier.folder=/mnt//tier/./"};
+    struct settings *before = load(sets, 4);
+    struct settings *again = load(sets, 4);
+    struct settings *after = load(sets, 6);
+    struct settings *other = load(folder, 1);
+    char told[200] = "";
+
+    (void)state;
+    settings_compare(before, again, note, told);
+    settings_compare(before, after, note, told);
+    assert_string_equal(told, "tier.secret_key tier.cache ");
+    told[0] = '\0';
+    settings_compare(before, other, note, told);
+    assert_string_equal(told, "tier.folder tier.url tier.region "
+                              "tier.access_key tier.secret_key ");
+    assert_string_equal(other->tier.store.folder, "/mnt/tier");
+    settings_free(before);
+    settings_free(again);
+    settings_free(after);
+    settings_free(other);
+}
+
+/* A test with the config of production must not take its store. */
+static void a_temporary_broker_has_no_store(void **state)
+{
+    char folder[FIXTURE_PATH_BYTES];
+    struct settings_input input = {.machine_bytes = UINT64_C(8) << 30};
+    struct settings *settings;
+    char *report;
+    char *path;
+    FILE *file;
+
+    (void)state;
+    fixture_folder(folder);
+    input.config_path = path = mem_printf("%s/config.lua", folder);
+    file = fopen(path, "w");
+    assert_non_null(file);
+    fputs("tier = { folder = 'tier' }", file);
+    fclose(file);
+    for (int i = 0; i < 2; i++) {
+        input.is_temporary = i == 1;
+        assert_int_equal(settings_load(&input, &settings, &report), ERR_NONE);
+        assert_int_equal(settings->tier.is_set, !input.is_temporary);
+        settings_free(settings);
+        mem_free(report);
+    }
+    mem_free(path);
+    fixture_remove(folder);
 }
 
 /* The same address for another purpose is another listener. */
@@ -104,6 +163,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_setting_is_named_when_it_changes),
+        cmocka_unit_test(a_change_of_the_store_needs_a_restart),
+        cmocka_unit_test(a_temporary_broker_has_no_store),
         cmocka_unit_test(listeners_are_compared),
         cmocka_unit_test(the_names_of_a_certificate_are_compared),
     };
