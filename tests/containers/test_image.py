@@ -25,7 +25,7 @@ def start_trial(*options):
 def test_it_is_small_and_not_root(record_property):
     image = inspect(IMAGE)
     record_property("told", f"the image has {image['Size'] / 1e6:.1f} MB")
-    assert image["Size"] < 40e6
+    assert image["Size"] < 50e6
     assert list(image["Config"]["Volumes"]) == ["/var/lib/tidemark"]
     assert podman("run", "--network=none", IMAGE, "id", "-u") == "1000\n"
 
@@ -51,6 +51,15 @@ def test_it_lists_the_libraries_in_the_program():
                     "cat /var/lib/dpkg/status.d/*")
     assert {"openssl", "sqlite3", "raft"} <= set(
         re.findall(r"^Source: (\S+)\nVersion: \d", status, re.M))
+
+
+def test_it_has_libcurl_and_its_cas():
+    """`config check` loads the library, and sends no request."""
+    podman("run", "--network=none", IMAGE, "sh", "-c",
+           "test -s /etc/ssl/certs/ca-certificates.crt && tidemark config check"
+           " --data /tmp/data --set tier.url=https://s3.example/b"
+           " --set tier.region=r --set tier.access_key=env:HOME"
+           " --set tier.secret_key=env:HOME")
 
 
 def test_with_nothing_it_prints_the_lines_of_the_manual():
