@@ -95,6 +95,13 @@ LOADS := $(addprefix $(OUT)/bench/,load latency transactions)
 $(LOADS): $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
 	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka -pthread
 
+# Calls the object store for tests/it/tier.
+STORE_DRIVER := $(OUT)/tier/store_driver
+$(OBJ)/tests/it/tier/store_driver.o: | $(GEN_HEADERS)
+$(STORE_DRIVER): $(OBJ)/tests/it/tier/store_driver.o $(OUT)/lib/io/store.a $(OUT)/lib/base.a $(OUT)/linked
+	$(call link)
+it: $(STORE_DRIVER)
+
 # The released versions from which `make upgrade-test` upgrades.
 RELEASED := $(patsubst %,build/released/%/build/tidemark,f61c69df 025423a3 98ffe493 1f66085)
 build/released/%/build/tidemark:
@@ -102,7 +109,7 @@ build/released/%/build/tidemark:
 
 # Steps of the gate, of `make bench` and of `make fuzz`.
 .PHONY: test-tools test-downloads unit-programs bench-programs fuzzers fuzz-seeds
-test-tools: $(BIN) $(SHIMS)
+test-tools: $(BIN) $(SHIMS) $(STORE_DRIVER)
 test-downloads:
 ifeq ($(GATE),quick)
 	@tests/it/setup
