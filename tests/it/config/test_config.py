@@ -213,7 +213,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     narrow = [line.removeprefix("narrow = {").removesuffix("}")
               for line in examples["Partitioners"][4:]]
     (tmp_path / "config.lua").write_text("\n".join([
-        *(line for line in examples["Broker"] if not line.startswith("tier.")),
+        *(line for line in examples["Broker"] if not line.startswith("tier ")),
         f"security.users.a = {{ {password}, {roles} }}",
         f"security.users.b = {{ {state} }}",
         *(f"table.insert(security.acls, {acl})" for acl in acls),
@@ -254,7 +254,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
                      "folder|.*_key"):
         (tmp_path / "config.lua").write_text("\n".join(
             line for line in examples["Broker"]
-            if re.match(rf"tier\.(?!{left_out})", line)))
+            if re.match(rf"tier = {{ (?!{left_out})", line)))
         done = run(tmp_path, "config", "check", "--data", "data", S3_ID="id")
         assert done.returncode == 0, done.stderr
 
