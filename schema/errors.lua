@@ -176,6 +176,7 @@ local ours = {
     { 1021, "SYSTEM", false, "the operating system refused the call", wire = "UNKNOWN_SERVER_ERROR" },
     { 1022, "UNKNOWN_VERB", false, "the broker does not know the verb", wire = "UNSUPPORTED_VERSION" },
     { 1023, "KEEPS_ORDER", false, "the topic's partitioning changes only behind a barrier", wire = "POLICY_VIOLATION" },
+    { 1024, "LOADING", true, "the records have not arrived from the store yet", wire = "KAFKA_STORAGE_ERROR" },
 }
 
 return { kafka = kafka, ours = ours }

@@ -524,3 +524,23 @@ insert into alerts values (?, ?, ?, ?, ?, ?);
 
 -- ALERTS_DELETE: alerts delete
 delete from alerts where name = ?;
+
+-- TIER_STORE_PUT: tier_store put
+insert or replace into tier_store values (1, ?, ?);
+
+-- TIER_PARTITION_PUT: tier_partitions put
+insert or replace into tier_partitions values (?, ?, ?, ?, ?);
+
+-- TIER_PARTITION_DELETE: tier_partitions delete
+delete from tier_partitions where topic = ? and partition = ?;
+
+-- TIER_OBJECT_PUT: tier_objects put
+insert or replace into tier_objects
+values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
+
+-- TIER_OBJECT_DELETE: tier_objects delete
+delete from tier_objects
+where topic = ? and partition = ? and first_offset = ? and log_index = ?;
+
+-- TIER_OBJECTS_DELETE: tier_objects delete all
+delete from tier_objects;

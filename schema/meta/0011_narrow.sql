@@ -92,3 +92,43 @@ create table alerts (
     error text,
     primary key (name, state, labels)
 ) without rowid;
+
+-- The store of tiered storage, and the brokers that have read its `owner`.
+create table tier_store (
+    one integer primary key,
+    store_id text not null,
+    readers text not null
+);
+
+-- The tiered partitions. Their local start is partitions.agreed_start.
+create table tier_partitions (
+    topic text not null,
+    partition integer not null,
+    log_start integer not null,
+    tiered_end integer not null,
+    spans text not null,
+    primary key (topic, partition)
+) without rowid;
+
+-- The objects in the store.
+create table tier_objects (
+    topic text not null,
+    partition integer not null,
+    first_offset integer not null,
+    end_offset integer not null,
+    records_end integer not null,
+    bytes integer not null,
+    oldest_at integer,
+    newest_at integer not null,
+    leader_epoch integer not null,
+    state text not null,
+    name text not null,
+    trailer_bytes integer not null,
+    trailer_crc integer not null,
+    deleting_since integer,
+    was_stored integer not null,
+    topic_id text not null,
+    log_index integer not null,
+    random integer not null,
+    primary key (topic, partition, first_offset, log_index)
+) without rowid;

@@ -47,7 +47,8 @@ static void controller_on_command(void *arg, const struct state_result *result)
     controller_missing_note_command(controller, result);
     controller_watch_standing(controller);
     controller->replicas->follow(controller->replicas, result);
-    if (result->type == COMMAND_RAISE_START) {
+    if (result->type == COMMAND_RAISE_START ||
+        result->type == COMMAND_RAISE_LOCAL) {
         intake_give_reserve(controller);
     }
     controller_watch_applied(controller, result);
@@ -575,6 +576,11 @@ const char *controller_log_folder(const struct controller *controller)
 uint64_t controller_starts(const struct controller *controller)
 {
     return quorum_starts(controller->quorum);
+}
+
+bool controller_has_store(const struct controller *controller)
+{
+    return controller->options.has_store;
 }
 
 int32_t controller_node_id(const struct controller *controller)

@@ -57,6 +57,7 @@ struct controller_options {
     const struct topic_override *defaults; /* its report of them; borrowed */
     int32_t defaults_count;
     int64_t partitions_max;    /* of all topics together */
+    bool has_store;            /* of tiered storage */
     int32_t max_feature_level; /* it holds the cluster there; 0: no limit */
     uint64_t reserve_bytes;    /* of the disk: what grows is refused below it */
     uint64_t clean_start;      /* the run that ended cleanly; 0: none */
@@ -295,6 +296,8 @@ struct loop *controller_loop(const struct controller *controller);
 /* Control loop, from ready on: the number of this run, for the next one's
  * options.clean_start. */
 uint64_t controller_starts(const struct controller *controller);
+/* Whether this broker's config has `tier`. Any loop. */
+bool controller_has_store(const struct controller *controller);
 int32_t controller_node_id(const struct controller *controller);
 /* Whether the last run ended with an orderly stop. Any loop, once started. */
 bool controller_was_clean(const struct controller *controller);

@@ -256,12 +256,17 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
 
 /* Checks all configs that the topic will have together. *changes: whether the
  * command changes anything. */
-static enum err topic_alter_settle(const struct state *state,
-                                   const struct topic *topic,
-                                   const struct command_alter_topic *command,
-                                   bool is_by_key, bool *changes,
+static enum err topic_alter_settle(const struct topic_alter *alter,
+                                   const struct state *state,
+                                   const struct topic *topic, bool *changes,
                                    struct why *why)
 {
+    const struct command_alter_topic *command =
+        &alter->change.command.alter_topic;
+    struct topic_tiering tiering = {
+        .level = state->schema_version,
+        .has_store = controller_has_store(alter->change.controller),
+        .was_tiered = topic->settings.is_tiered};
     struct topic_settings settings = state->topics.defaults;
 
     *changes = false;
@@ -290,14 +295,16 @@ static enum err topic_alter_settle(const struct state *state,
     if (topic->partitioner != NULL &&
         !str_is_null(topic->partitioner->plugin) &&
         settings.cleanup_policy != topic->settings.cleanup_policy) {
-        enum err err =
-            plugin_attach_allows(topic->name, &settings, is_by_key, why);
+        enum err err = plugin_attach_allows(topic->name, &settings,
+                                            alter->spec->is_by_key, why);
 
         if (err != ERR_NONE) {
             return err;
         }
     }
-    return topic_settings_check(&settings, why);
+    return topic_settings_check(&settings, why)
+               ? ERR_INVALID_CONFIG
+               : topic_settings_check_tiering(&settings, tiering, why);
 }
 
 /* On the control loop. */
@@ -323,8 +330,7 @@ static enum err topic_alter_prepare(struct controller_change *change,
     err =
         topic_alter_configs(alter, state, topic, command, &change->arena, why);
     if (err == ERR_NONE) {
-        err = topic_alter_settle(state, topic, command, spec->is_by_key,
-                                 &changes, why);
+        err = topic_alter_settle(alter, state, topic, &changes, why);
     }
     if (err != ERR_NONE) {
         return err;

@@ -255,6 +255,10 @@ static enum err topic_create_settle(struct topic_create *create,
                                     const struct command_create_topic *command,
                                     struct why *why)
 {
+    struct topic_tiering tiering = {
+        .level = state->schema_version,
+        .has_store = controller_has_store(create->change.controller)};
+
     create->settings = state->topics.defaults;
     for (int32_t i = 0; i < command->configs_count; i++) {
         must(topic_create_is_own(create->spec, command->configs[i].name) ||
@@ -263,7 +267,9 @@ static enum err topic_create_settle(struct topic_create *create,
     }
     topic_settings_settle(&create->settings,
                           command->partitions[0].replicas_count);
-    return topic_settings_check(&create->settings, why);
+    return topic_settings_check(&create->settings, why)
+               ? ERR_INVALID_CONFIG
+               : topic_settings_check_tiering(&create->settings, tiering, why);
 }
 
 static int64_t topic_create_default(const struct state *state, const char *name,

@@ -11,6 +11,7 @@
 #include "cluster/repair/repair_job.h"
 #include "cluster/repair/repair_marks.h"
 #include "cluster/repair/repair_serve.h"
+#include "cluster/tier/tier.h"
 #include "metadata/model/feature_core.h"
 
 enum {
@@ -246,7 +247,10 @@ static struct repair_step repair_next_step(struct repair_partition *part,
     struct repair_view view = {
         .damage = &place->damage,
         .sources = sources,
-        .start = log_local_start(replica_log(place->replica))};
+        /* No range is the oldest one while the store has older records. */
+        .start = tier_has_objects(p->tier)
+                     ? -1
+                     : log_local_start(replica_log(place->replica))};
     int64_t found_count = part->core.found_count;
     struct repair_step step;
 
@@ -322,6 +326,30 @@ static void repair_forget(struct repair_partition *part)
     mem_free(part);
 }
 
+/* Replicas come first. The store replaces the offsets that none of them has. */
+static void repair_pass_lost(const struct repair_partition *part,
+                             const struct repair_place *place)
+{
+    const struct tier_partition *objects =
+        place->topic == NULL ? NULL
+                             : place->topic->partitions[part->key.index].tier;
+    int64_t end = 0;
+
+    for (uint32_t i = 0; tier_has_objects(objects) && i < place->damage.count;
+         i++) {
+        const struct log_damage *range = &place->damage.ranges[i];
+
+        if (range->from < objects->tiered_end &&
+            repair_core_verdict(&part->core, range).state == REPAIR_LOST) {
+            end = MIN(range->to, objects->tiered_end);
+        }
+    }
+    if (end > 0) {
+        tier_pass_damage(part->repair->options.tier, part->key.topic_id,
+                         part->key.index, end);
+    }
+}
+
 /* Starts the partition's next job, or ends its round. */
 static void repair_advance(struct repair_partition *part)
 {
@@ -348,6 +376,7 @@ static void repair_advance(struct repair_partition *part)
     if (step.must_log) {
         repair_log_verdict(part, &place);
     }
+    repair_pass_lost(part, &place);
     repair->working_count--;
     list_remove(&part->node);
     list_push(&repair->resting, &part->node);

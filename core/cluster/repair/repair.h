@@ -16,6 +16,7 @@ struct repair_options {
     struct controller *controller;
     struct replica_manager *manager;
     struct replicas *replicas;
+    struct tier *tier; /* NULL: no partition is tiered */
 };
 
 /* Once the logs are open. */

@@ -60,7 +60,7 @@ void copy_assign(struct replica *replica,
 {
     if (replica->copy == NULL) {
         if (replica->replication == NULL || partition == NULL ||
-            partition->replicas_count < 2) {
+            (partition->replicas_count < 2 && !partition->start.is_shared)) {
             return;
         }
         replica->copy = copy_new(replica);

@@ -31,6 +31,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->replication = options->replication;
     replica->joiner = options->joiner;
     replica->checker = options->checker;
+    replica->tier = options->tier;
     replica->gates_epoch = -1;
     replica->topic_name = str_dup(options->topic);
     replica->topic_id = options->topic_id;
@@ -135,6 +136,7 @@ enum err replica_open(const struct replica_options *options,
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     replica->core.start = options->start;
+    replica_follow_objects(replica, options->objects);
     log_hold_expired(replica->log, options->start.is_shared);
     if (options->controller != NULL) {
         log_limit_compaction(replica->log, replica_compaction_limit, replica);
@@ -165,6 +167,7 @@ static void replica_free(struct env_fence *fence)
     void *arg = replica->closed_arg;
 
     gate_free(replica);
+    tier_log_free(replica->tiered);
     mem_free(replica->copy);
     mem_free(replica->marker);
     mem_free(replica->records_marker);
@@ -215,6 +218,7 @@ void replica_close(struct replica *replica, bool removing,
     if (replica->copy != NULL) {
         copy_close(replica->copy);
     }
+    tier_log_close(replica->tiered);
     replica_dismiss(replica); /* appends that are being written end later */
     env_timer_stop(replica->env, &replica->retention);
     env_timer_stop(replica->env, &replica->shed);

@@ -24,6 +24,7 @@ struct loss_checker;
 struct producer_memory;
 struct replica;
 struct replication;
+struct tier;
 struct topic;
 
 /* A replica forgets an idempotent producer that is silent for so long. */
@@ -58,9 +59,11 @@ struct replica_options {
     bool clean;                /* the last stop was clean */
     bool is_new;               /* its topic was created during this run */
     struct topic_start start;
-    bool has_copies;      /* as in struct log_options */
-    bool trusts_list;     /* the same */
-    bool saw_all_in_sync; /* see controller_saw_all_in_sync() */
+    struct tier *tier;                    /* borrowed; NULL: none is tiered */
+    const struct tier_partition *objects; /* borrowed for the call; or NULL */
+    bool has_copies;                      /* as in struct log_options */
+    bool trusts_list;                     /* the same */
+    bool saw_all_in_sync;                 /* see controller_saw_all_in_sync() */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
@@ -298,6 +301,9 @@ MUST_USE bool replica_wait_stable(struct replica *replica,
  * Ask again after waking up. */
 MUST_USE bool replica_wait_settled(struct replica *replica,
                                    struct replica_waiter *waiter);
+/* Any loop, within a turn. Wakes all waiters: a load from the store has ended.
+ */
+void replica_wake_readers(struct replica *replica);
 /* A waiter that woke up already is accepted. */
 void replica_wait_cancel(struct replica_waiter *waiter);
 
@@ -305,6 +311,9 @@ void replica_wait_cancel(struct replica_waiter *waiter);
  * milliseconds since 1970; -1: unknown, or never. */
 struct replica_stats {
     int64_t log_start;
+    int64_t local_start;
+    int64_t tiered_end; /* -1: it is not tiered */
+    int64_t tiered_bytes;
     int64_t high_watermark;
     int64_t last_stable_offset;
     int64_t bytes;        /* of its .log files */
@@ -333,6 +342,8 @@ void replica_verify(struct replica *replica, int64_t offset);
 /* Any loop. The first offset for clients: the start of the log. If the only
  * replica lacks its oldest segments, it is the first offset that is left. */
 int64_t replica_start_offset(const struct replica *replica);
+/* Any loop. The first of these offsets that it has on its disk. */
+int64_t replica_local_start(const struct replica *replica);
 
 /* Any loop. */
 struct log *replica_log(struct replica *replica);

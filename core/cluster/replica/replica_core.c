@@ -11,6 +11,7 @@ void replica_core_init(struct replica_core *core, int32_t node,
                                   .leader_epoch = -1,
                                   .partition_epoch = -1,
                                   .conflict_from = -1,
+                                  .history_start = -1,
                                   .high_watermark = high_watermark,
                                   .fault_ms = -1};
 }

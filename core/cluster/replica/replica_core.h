@@ -28,7 +28,8 @@
  * From feature level 9 on, replicas delete records only below the *agreed
  * start* in the metadata. Retention deletes nothing by itself: each replica
  * *votes* for an offset, and the leader proposes the highest one with two
- * votes. A trim is an *order*, which needs no vote.
+ * votes. A trim is an *order*, which needs no vote. For a tiered partition,
+ * votes and orders are about the log's start, which lifts the agreed one.
  *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
@@ -172,6 +173,10 @@ struct replica_core {
     int64_t high_watermark;
     int64_t epoch_start;
     struct topic_start start;
+    /* The caller sets these two. The log's start if the store has objects, and
+     * otherwise -1; whether tiering is switched off. */
+    int64_t history_start;
+    bool drops_history;
     int64_t ordered_start; /* the caller raises it while this replica leads */
     struct replica_goal goal; /* of the leader's own disk */
     int64_t fault_ms;         /* since its first fault; -1: there was none */
@@ -363,7 +368,12 @@ struct replica_step follower_core_take(struct replica_core *core,
 
 /* ---- The start offset (start_offset_core.c) ---- */
 
-/* False: it does not lead, or the agreed start is high enough. */
+/* The start that proposals raise. */
+static inline int64_t start_offset_core_agreed(const struct replica_core *core)
+{
+    return core->history_start < 0 ? core->start.offset : core->history_start;
+}
+/* False: it does not lead, or that start is high enough. */
 bool start_offset_core_propose(const struct replica_core *core,
                                const struct replica_ends *log, int64_t *offset);
 /* The offset below which this replica should delete its records now. */

@@ -31,11 +31,16 @@ int64_t replica_shared_start(const struct replica *replica)
                replica_front_end(replica, LOG_DAMAGE_SKIPPED));
 }
 
-/* Somebody has freed space by hand, and no other replica could help. */
+/* Somebody has freed space by hand, and no other replica could help. With older
+ * records in the store, that is damage like any other. */
 void replica_note_skipped(struct replica *replica)
 {
     int64_t end = replica_front_end(replica, LOG_DAMAGE_SKIPPED);
 
+    if (replica->core.history_start >= 0) {
+        atomic_store(&replica->skipped_end, 0);
+        return;
+    }
     if (end == 0 && replica->is_only_copy) {
         end = replica_front_end(replica, LOG_DAMAGE_OLDEST);
     }
@@ -56,7 +61,7 @@ void replica_skip_oldest(struct replica *replica)
             return;
         }
     }
-    if (replica->is_only_copy &&
+    if (replica->is_only_copy && core->history_start < 0 &&
         replica_front_end(replica, LOG_DAMAGE_OLDEST) > 0) {
         log_damage_skip_oldest(replica->log);
     }
@@ -84,6 +89,11 @@ int64_t replica_start_offset(const struct replica *replica)
         atomic_load_explicit(&replica->skipped_end, memory_order_relaxed);
 
     return MAX(log_start_offset(replica->log), skipped_end);
+}
+
+int64_t replica_local_start(const struct replica *replica)
+{
+    return MAX(log_local_start(replica->log), replica_start_offset(replica));
 }
 
 static void replica_verified(struct log_piece_read *read)

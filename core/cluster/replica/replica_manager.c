@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/replica/replication.h"
 #include "cluster/replica/wall.h"
+#include "cluster/tier/tier.h"
 #include "storage/log/log_hurry.h"
 #include <stdlib.h>
 
@@ -254,6 +255,29 @@ static void replica_manager_close(struct controller_replicas *calls,
     env_soon(manager->env, &manager->turn);
 }
 
+static struct log *replica_find_leading_log(void *replicas,
+                                            struct uuid topic_id,
+                                            int32_t partition,
+                                            int32_t leader_epoch)
+{
+    struct replica *replica = replicas_find(replicas, topic_id, partition);
+
+    return replica != NULL && replica_leads(replica) &&
+                   replica_leader_epoch(replica) == leader_epoch
+               ? replica_log(replica)
+               : NULL;
+}
+
+static void replica_wake_partition(void *replicas, struct uuid topic_id,
+                                   int32_t partition)
+{
+    struct replica *replica = replicas_find(replicas, topic_id, partition);
+
+    if (replica != NULL) {
+        replica_wake_readers(replica);
+    }
+}
+
 struct replica_manager *
 replica_manager_open(struct controller *controller,
                      const struct replica_manager_options *options)
@@ -289,6 +313,12 @@ replica_manager_open(struct controller *controller,
         .hear_orphans = replica_manager_hear_orphans,
         .close = replica_manager_close,
         .free = replica_manager_free};
+    if (options->tier != NULL) {
+        tier_set_replicas(options->tier,
+                          &(struct tier_replicas){replica_find_leading_log,
+                                                  replica_wake_partition,
+                                                  options->replicas});
+    }
     manager->turn.run = replica_manager_turn;
     manager->watch.standing = replica_manager_standing;
     controller_watch(controller, &manager->watch);

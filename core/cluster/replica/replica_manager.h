@@ -18,6 +18,7 @@ struct wal_counts;
 struct replica_manager_options {
     struct loops *loops;
     struct replicas *replicas; /* open replicas are published here */
+    struct tier *tier;         /* borrowed; NULL: no partition is tiered */
     const char *data_folder;
     int64_t retention_check_ms;
     int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */

@@ -9,6 +9,10 @@
 #include "storage/log/compact_map_core.h"
 #include "metadata/model/mirror_core.h"
 
+/* A segment ends at local.retention.bytes, because only closed ones can leave
+ * the disk. Below this size, there would be too many objects. */
+enum { TIER_ROLL_BYTES_MIN = 16 << 20 };
+
 struct role_update_item {
     struct replica *replica;
     bool takes_role;
@@ -32,6 +36,9 @@ replica_manager_log_config(const struct replica_manager *manager,
                            bool is_output)
 {
     bool compact = (settings->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+    int64_t local_bytes = settings->local_retention_bytes == -2
+                              ? settings->retention_bytes
+                              : settings->local_retention_bytes;
 
     return (struct log_config){
         .segment_bytes = settings->segment_bytes,
@@ -43,6 +50,15 @@ replica_manager_log_config(const struct replica_manager *manager,
         .index_interval_bytes = settings->index_interval_bytes,
         .retention_ms = settings->retention_ms,
         .retention_bytes = settings->retention_bytes,
+        .local_retention_ms = settings->local_retention_ms == -2
+                                  ? settings->retention_ms
+                                  : settings->local_retention_ms,
+        .local_retention_bytes = local_bytes,
+        .roll_bytes =
+            settings->is_tiered && settings->local_retention_bytes >= 0
+                ? MAX(local_bytes, (int64_t)TIER_ROLL_BYTES_MIN)
+                : 0,
+        .roll_pause_ms = manager->options.retention_check_ms,
         .file_delete_delay_ms = settings->file_delete_delay_ms,
         .flush_messages = settings->flush_messages,
         .flush_ms = settings->flush_ms,

@@ -180,6 +180,8 @@ static void load_run(struct call *call)
         .clean = controller_was_clean(part->manager->controller),
         .is_new = part->is_new,
         .start = part->topic->partitions[part->partition].start,
+        .tier = options->tier,
+        .objects = part->topic->partitions[part->partition].tier,
         .has_copies = part->has_copies,
         .trusts_list = part->manager->trusts_lists,
         .controller = part->manager->controller,

@@ -12,12 +12,14 @@
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
  *   replica_losses.c  has each deletion checked for unfinished work
+ *   replica_tier.c    follows the objects of a tiered partition
  *   gate.c            transactions; gate_private.h has its calls
  *
  * copy.h has the part that only replicas with copies need. */
 #ifndef REPLICA_REPLICA_PRIVATE_H
 #define REPLICA_REPLICA_PRIVATE_H
 
+#include "cluster/tier/tier_log.h"
 #include "metadata/model/backup_holds_core.h"
 #include "base/counter.h"
 #include "base/meter.h"
@@ -75,7 +77,9 @@ struct replica {
     struct replica_core core;
     struct replication *replication; /* NULL: see struct replica_options */
     struct copy *copy;               /* NULL: it never had other copies */
-    char *topic_name;                /* for messages */
+    struct tier *tier;
+    struct tier_log *tiered; /* NULL: it was never tiered */
+    char *topic_name;        /* for messages */
     struct uuid topic_id;
     int32_t partition;
     _Atomic int32_t leader_epoch;
@@ -252,6 +256,18 @@ bool replica_losses_finish(struct replica *replica,
 /* How far retention may delete now. If `end` is higher, it starts a check,
  * after which retention continues. */
 int64_t replica_losses_allow(struct replica *replica, int64_t end);
+
+/* replica_tier.c */
+/* Call it before the replica takes a new start. objects: may be NULL. */
+void replica_follow_objects(struct replica *replica,
+                            const struct tier_partition *objects);
+/* Before it begins to lead: a log that lacks stored records, or has other ones,
+ * begins again behind them. */
+void replica_skip_objects(struct replica *replica,
+                          const struct tier_partition *objects);
+/* Once it leads: ends the transactions whose markers it has lost with them. */
+void replica_end_spans(struct replica *replica,
+                       const struct tier_partition *objects);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);

@@ -8,6 +8,8 @@
  * last stable offset and `stable_interest`. */
 #include "cluster/replica/replica_private.h"
 
+#include "storage/log/log_tier.h"
+
 /* A follower without a session keeps its readers for this time. Otherwise it
  * would send them to a dead leader, and kafkajs would stay there. */
 enum { REPLICA_FAILOVER_MS = 5000 };
@@ -41,7 +43,6 @@ static void replica_tell_loops(struct replica *replica, bool with_stable)
     uint32_t interest = atomic_exchange(&replica->interest, 0);
 
     if (with_stable) {
-        replica->told_stable = log_stable_end(replica->log);
         interest |= atomic_exchange(&replica->stable_interest, 0);
     }
     for (unsigned i = 0; interest >> i != 0; i++) {
@@ -54,15 +55,24 @@ static void replica_tell_loops(struct replica *replica, bool with_stable)
     }
 }
 
+void replica_wake_readers(struct replica *replica)
+{
+    replica_tell_loops(replica, true);
+}
+
 void replica_tell(struct replica *replica)
 {
+    replica->told_stable = log_stable_end(replica->log);
     replica_tell_loops(replica, true);
 }
 
 void replica_tell_progress(struct replica *replica)
 {
-    replica_tell_loops(replica,
-                       log_stable_end(replica->log) != replica->told_stable);
+    if (log_stable_end(replica->log) != replica->told_stable) {
+        replica_tell(replica);
+    } else {
+        replica_tell_loops(replica, false);
+    }
 }
 
 bool replica_serves(const struct replica *replica)
@@ -154,16 +164,19 @@ void replica_wait_cancel(struct replica_waiter *waiter)
 struct replica_stats replica_stats(const struct replica *replica)
 {
     int64_t stable = log_stable_end(replica->log);
-    struct replica_stats stats = {.log_start = replica_start_offset(replica),
-                                  .last_stable_offset = stable,
-                                  .high_watermark =
-                                      log_visible_end(replica->log),
-                                  .bytes = (int64_t)log_bytes(replica->log),
-                                  .newest_at_ms = log_newest_ms(replica->log),
-                                  .last_read_at_ms = -1,
-                                  .opened_end = replica->opened_end,
-                                  .lowest_read = -1,
-                                  .markers_end = log_markers_end(replica->log)};
+    struct replica_stats stats = {
+        .log_start = replica_start_offset(replica),
+        .local_start = replica_local_start(replica),
+        .tiered_end = log_tiered_end(replica->log),
+        .tiered_bytes = log_tiered_bytes(replica->log),
+        .last_stable_offset = stable,
+        .high_watermark = log_visible_end(replica->log),
+        .bytes = (int64_t)log_bytes(replica->log),
+        .newest_at_ms = log_newest_ms(replica->log),
+        .last_read_at_ms = -1,
+        .opened_end = replica->opened_end,
+        .lowest_read = -1,
+        .markers_end = log_markers_end(replica->log)};
 
     for (unsigned i = 0; i < replica->loops_count; i++) {
         int64_t read_at_ms = atomic_load_explicit(&replica->news[i].read_at_ms,

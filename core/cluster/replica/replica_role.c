@@ -101,6 +101,9 @@ void replica_advance(struct replica *replica)
     if (replica->copy != NULL) {
         copy_changed(replica->copy, &ends);
     }
+    if (replica->tiered != NULL && replica->core.role == REPLICA_LEADER) {
+        tier_log_review(replica->tiered, replica->core.leader_epoch);
+    }
     watch_advance(&replica->committed, replica->core.high_watermark);
     replica_trims_answer(replica);
     if (replica->gates != NULL) {
@@ -224,6 +227,9 @@ void replica_take_role(struct replica *replica,
 
     if (partition != NULL && partition->leader == core->node) {
         log_change_finish(replica->log);
+        if (core->role != REPLICA_LEADER) {
+            replica_skip_objects(replica, partition->tier);
+        }
     }
     replica_skip_to_start(replica, partition);
     is_new =
@@ -247,6 +253,7 @@ void replica_take_role(struct replica *replica,
     replica_review_damage(replica);
     if (is_new && core->role == REPLICA_LEADER) {
         replica_begin_epoch(replica);
+        replica_end_spans(replica, partition->tier);
     } else if (is_new) {
         log_end_epoch(replica->log);
         replica_dismiss(replica);
@@ -262,6 +269,8 @@ void replica_assign(struct replica *replica, const struct topic *topic)
 {
     const struct topic_partition *partition = NULL;
     enum mirror_state mirror_before = replica->mirror;
+    int64_t history_start = replica->core.history_start;
+    bool drops_history = replica->core.drops_history;
 
     must(loop_is_current(replica->loop) && replica_is_open(replica));
     if (topic != NULL) {
@@ -273,6 +282,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         replica->mirror = (enum mirror_state)topic->settings.mirror;
         replica->is_sealed = replica->mirror == MIRROR_ADOPTING &&
                              log_next_offset(replica->log) == 0;
+        replica->core.drops_history =
+            partition->tier != NULL && !topic->settings.is_tiered;
+        replica_follow_objects(replica, partition->tier);
     }
     log_allow_purging(replica->log,
                       partition != NULL &&
@@ -281,7 +293,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
     if (partition == NULL || replica->core.role == REPLICA_IDLE ||
         partition->leader_epoch != replica->core.leader_epoch ||
         partition->partition_epoch != replica->core.partition_epoch ||
-        !topic_start_eq(partition->start, replica->core.start)) {
+        !topic_start_eq(partition->start, replica->core.start) ||
+        history_start != replica->core.history_start ||
+        drops_history != replica->core.drops_history) {
         replica_take_role(replica, partition);
     }
     if (replica->mirror != mirror_before) {

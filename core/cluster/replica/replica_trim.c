@@ -57,6 +57,10 @@ void replica_trims_answer(struct replica *replica)
             container_of(replica->trimmed.next, struct replica_trim, node);
 
         trim->start_offset = replica_shared_start(replica);
+        if (replica->core.history_start >= 0) {
+            trim->start_offset =
+                MIN(trim->start_offset, replica->core.history_start);
+        }
         trim->err = replica_refusal(replica);
         if (!trim->err &&
             (trim->start_offset < trim->offset ||

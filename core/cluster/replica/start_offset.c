@@ -24,13 +24,13 @@ void start_offset_review(struct copy *copy, const struct replica_ends *ends)
     const struct replica_core *core = &copy->replica->core;
     int64_t wanted;
 
-    copy->proposed_start = core->start.offset;
+    copy->proposed_start = start_offset_core_agreed(core);
     if (start_offset_core_propose(core, ends, &wanted)) {
         int64_t allowed = replica_losses_allow(copy->replica, wanted);
 
         copy->proposed_start = MIN(wanted, allowed);
     }
-    if (copy->proposed_start <= core->start.offset) {
+    if (copy->proposed_start <= start_offset_core_agreed(core)) {
         list_remove(&copy->raising);
     } else if (list_is_empty(&copy->raising)) {
         list_push(&copy->copies->raising, &copy->raising);

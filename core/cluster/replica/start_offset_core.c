@@ -2,12 +2,12 @@
  * replica_core.h. */
 #include "cluster/replica/replica_core.h"
 
-/* A replica that lacks the records already votes for their deletion. */
-static int64_t
-start_offset_core_vote_of(const struct replica_follower *follower)
+/* A replica that lacks the records already votes for their deletion, unless the
+ * store has older ones. */
+static int64_t start_offset_core_vote(const struct replica_core *core,
+                                      int64_t expired_end, int64_t start)
 {
-    return follower->has_session ? MAX(follower->expired_end, follower->start)
-                                 : 0;
+    return core->history_start < 0 ? MAX(expired_end, start) : expired_end;
 }
 
 /* The highest offset with two votes. A leader that may commit records alone may
@@ -15,12 +15,17 @@ start_offset_core_vote_of(const struct replica_follower *follower)
 static int64_t start_offset_core_count_votes(const struct replica_core *core,
                                              const struct replica_ends *log)
 {
-    int64_t highest = MAX(log->expired_end, log->start);
+    int64_t highest =
+        start_offset_core_vote(core, log->expired_end, log->start);
     int64_t second =
         core->isr_count == 1 && replica_core_has_enough(core) ? highest : 0;
 
     for (int32_t i = 0; i < core->followers_count; i++) {
-        int64_t vote = start_offset_core_vote_of(&core->followers[i]);
+        const struct replica_follower *follower = &core->followers[i];
+        int64_t vote = follower->has_session
+                           ? start_offset_core_vote(core, follower->expired_end,
+                                                    follower->start)
+                           : 0;
 
         second = MAX(second, MIN(vote, highest));
         highest = MAX(highest, vote);
@@ -57,7 +62,10 @@ bool start_offset_core_propose(const struct replica_core *core,
         topic_start_is_agreed(core->start)
             ? MAX(start_offset_core_count_votes(core, log), core->ordered_start)
             : start_offset_core_lowest_in_sync(core, log);
-    return *offset > core->start.offset;
+    if (core->history_start >= 0 && core->drops_history) {
+        *offset = MAX(*offset, core->start.offset);
+    }
+    return *offset > start_offset_core_agreed(core);
 }
 
 /* A follower without a session may be in conflict with its leader. So it

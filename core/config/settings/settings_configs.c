@@ -197,6 +197,7 @@ static void settings_check_together(struct settings_work *work,
     struct why why = {{0}};
 
     topic_settings_init(&settings);
+    settings.retention_ms = -1; /* the cluster may have any default */
     for (size_t i = 0; i < configs->count; i++) {
         if (topic_config_set(&settings, str_of(configs->items[i].name),
                              str_of(configs->items[i].value), &why)) {

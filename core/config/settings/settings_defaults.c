@@ -57,11 +57,36 @@ static void defaults_declare(struct settings *settings, struct str name,
         (struct settings_config){name.ptr, value.ptr};
 }
 
+/* Refuses a default for the configs that only a topic can change. */
+static void defaults_refuse_tiering(struct settings_work *work)
+{
+    const struct settings_configs *configs = &work->out->defaults.configs;
+
+    for (const struct setting_config_given *c = work->configs; c != NULL;
+         c = c->next) {
+        const struct topic_config *known = topic_config_find(str_of(c->name));
+        const struct settings_config *set =
+            settings_find_config(configs, str_of(c->name));
+        int64_t is_on = false;
+
+        if (set != NULL && known != NULL && known->has_no_default &&
+            !topic_config_read(known, str_of(set->value), &is_on, NULL) &&
+            is_on) {
+            complaint_add(&work->complaints, c->given.value->place,
+                          c->given.path,
+                          "%s cannot be a default of the cluster: set it in "
+                          "the config of each topic",
+                          c->name);
+        }
+    }
+}
+
 void settings_gather_defaults(struct settings_work *work)
 {
     struct settings *settings = work->out;
     struct str name;
 
+    defaults_refuse_tiering(work);
     settings->defaults.declared =
         (struct settings_defaults){.file = settings->config_path};
     settings_store_resets(work, work->configs,

@@ -61,11 +61,8 @@ static const char list_page[] =
 
 /* The page names these topic configs, and gives them no row. */
 #define LIST_WITHOUT_EFFECT                                                    \
-    "`local.retention.bytes`, `local.retention.ms`, `preallocate`, "           \
-    "`remote.copy.lag.bytes`, `remote.copy.lag.ms` and\n`segment.jitter.ms` "  \
-    "are stored, but have no effect yet. `remote.storage.enable`, "            \
-    "`remote.log.copy.disable` and\n`remote.log.delete.on.disable` must be "   \
-    "false."
+    "`preallocate`, `remote.copy.lag.bytes`, `remote.copy.lag.ms` and "        \
+    "`segment.jitter.ms` are stored, but have no effect."
 
 static struct list_row *list_add(struct listing *list)
 {

@@ -9,6 +9,7 @@
 
 #include "io/loop/env.h"
 #include "io/loop/mail.h"
+#include <pthread.h>
 
 enum { LOOPS_MAX = 16 };
 
@@ -62,6 +63,10 @@ bool loop_is_current(const struct loop *loop);
 struct loop *loop_current(void);
 /* The uv_loop_t, for net/ (which has libuv's door too). */
 void *loop_uv(struct loop *loop);
+
+/* A thread that takes no signals. stack_bytes: 0 is the system's default. */
+MUST_USE int loop_thread_start(pthread_t *thread, size_t stack_bytes,
+                               void *(*run)(void *), void *arg);
 
 /* Ctrl-C, SIGTERM, SIGHUP and SIGUSR1: on loop 0, once each time. Call it
  * before loops_run() or on loop 0, once. */

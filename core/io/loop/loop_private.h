@@ -130,9 +130,6 @@ void mail_deliver(struct loop *loop);
 void loop_end_maybe(struct loop *loop);
 /* Runs one turn on the standby's thread. */
 void loop_run_turn(struct loop *loop);
-/* A thread that takes no signals. stack_bytes: 0 is the system's default. */
-MUST_USE int loop_thread_start(pthread_t *thread, size_t stack_bytes,
-                               void *(*run)(void *), void *arg);
 
 /* work.c: threads for jobs. name: of the threads; static. */
 struct work_pool *work_pool_open(const char *name, unsigned threads_max);

@@ -829,6 +829,25 @@ static const struct db_table db_tables[] = {
      .each = db_load_barrier,
      .since = STATE_SCHEMA_OF_BARRIERS},
 
+    /* tier_store */
+    {.read = "select store_id, readers from tier_store",
+     .each = db_load_tier_store,
+     .since = TIER_LEVEL},
+
+    /* tier_partitions, with their tier_objects: after topics. */
+    {.read = "select distinct topic from tier_partitions",
+     .children = "select partition, log_start, tiered_end, spans "
+                 "from tier_partitions where topic = ?",
+     .more_children = "select * from tier_objects where topic = ? and state != "
+                      "'deleting' order by partition, first_offset",
+     .each = db_load_tiered_topic,
+     .since = TIER_LEVEL},
+
+    /* the other tier_objects */
+    {.read = "select * from tier_objects where state = 'deleting'",
+     .each = db_load_deleting,
+     .since = TIER_LEVEL},
+
     /* alert_rules, deleted_alerts, alerts */
     {.read = "select * from alert_rules union all "
              "select name, null, 0, 0, log_index from deleted_alerts",

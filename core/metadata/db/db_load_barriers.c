@@ -18,8 +18,7 @@ enum {
     BARRIER_COLUMN_EPOCHS,
 };
 
-/* Reads "[1,2]". The digest finds any other text. */
-static struct barrier_ends db_read_ends(struct arena *arena, struct str text)
+struct barrier_ends db_read_ends(struct arena *arena, struct str text)
 {
     struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
     struct jsonscan_value item;

@@ -100,6 +100,13 @@ enum err db_load_lineup(struct db_loader *loader, sqlite3_stmt *row);
 
 /* db_load_barriers.c */
 enum err db_load_barrier(struct db_loader *loader, sqlite3_stmt *row);
+/* Reads "[1,2]". The digest finds any other text. */
+struct barrier_ends db_read_ends(struct arena *arena, struct str text);
+
+/* db_load_tier.c */
+enum err db_load_tier_store(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_tiered_topic(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_deleting(struct db_loader *loader, sqlite3_stmt *row);
 
 /* db_load_transactions.c */
 enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);

@@ -68,7 +68,14 @@
     COMMAND(41, DETACH_KEPT, detach_kept, 11, 0, false)                        \
     COMMAND(42, CHANGE_BARRIER, change_barrier, 11, 0, true)                   \
     COMMAND(43, SET_ALERT, set_alert, 11, 0, true)                             \
-    COMMAND(44, NOTE_ALERT, note_alert, 11, 0, true)
+    COMMAND(44, NOTE_ALERT, note_alert, 11, 0, true)                           \
+    COMMAND(45, BEGIN_UPLOAD, begin_upload, 11, 0, true)                       \
+    COMMAND(46, FINISH_UPLOAD, finish_upload, 11, 0, true)                     \
+    COMMAND(47, RAISE_LOCAL, raise_local, 11, 0, true)                         \
+    COMMAND(48, LOSE_OBJECTS, lose_objects, 11, 0, true)                       \
+    COMMAND(49, FORGET_OBJECTS, forget_objects, 11, 0, true)                   \
+    COMMAND(50, SET_STORE, set_store, 11, 0, true)                             \
+    COMMAND(51, NOTE_OWNER, note_owner, 11, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

@@ -23,7 +23,7 @@ struct str defaults_next(size_t *at)
     while (*at - first < topic_config_count()) {
         const struct topic_config *config = topic_config_at((*at)++ - first);
 
-        if (!config->fixed) {
+        if (!config->fixed && !config->has_no_default) {
             return str_of(config->name);
         }
     }

@@ -369,11 +369,17 @@ static bool election_store_ids(const int32_t **items, int32_t *count,
 }
 
 /* The start must be agreed anew when a second replica comes, and when an
- * operator chooses a history other than the one that it was agreed for. */
+ * operator chooses a history other than the one that it was agreed for. That of
+ * a tiered partition stays, because its leader's own start is only local. */
 static struct topic_start election_start(const struct round *r,
                                          const struct topic_partition *p)
 {
-    if (!r->e->shares_start || r->replicas.count == 1) {
+    bool will_tier = r->e->is_tiered && p == r->e->partition;
+
+    if (p->tier != NULL) {
+        return p->start;
+    }
+    if (!r->e->shares_start || (r->replicas.count == 1 && !will_tier)) {
         return (struct topic_start){0};
     }
     return p->start.is_shared &&

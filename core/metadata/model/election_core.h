@@ -44,6 +44,7 @@ struct election {
     bool shrink_waits;   /* the same: see election_awaited() */
     bool notes_forced;   /* the same: it sets forced_epoch */
     bool shares_start;   /* from feature level 9 on */
+    bool is_tiered;      /* the topic's config says so */
     struct arena *arena; /* holds the new lists */
 };
 

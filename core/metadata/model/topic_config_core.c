@@ -14,6 +14,7 @@
 #include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
+#include "metadata/model/tier_core.h"
 #include "wire/throttle_config_core.h"
 
 static const struct topic_config_word flush_words[] = {
@@ -71,6 +72,11 @@ enum { MILLION = 1000000 };
         .type = TOPIC_CONFIG_##TYPE, .initial = INITIAL, .words = WORDS,       \
         .field = FIELD(MEMBER)                                                 \
     }
+#define TIERING(NAME, MEMBER, ABOUT)                                           \
+    {                                                                          \
+        .name = NAME, .about = ABOUT, .type = TOPIC_CONFIG_BOOLEAN,            \
+        .words = boolean_words, .has_no_default = true, .field = FIELD(MEMBER) \
+    }
 #define KNOWN(NAME, BROKER, TYPE, TEXT, ABOUT)                                 \
     {                                                                          \
         .name = NAME, .broker_name = BROKER, .about = ABOUT,                   \
@@ -126,12 +132,12 @@ static const struct topic_config configs[] = {
              "broker's leader.replication.throttled.rate"),
     NUMBER("local.retention.bytes", "log.local.retention.bytes", LONG,
            local_retention_bytes, -2, -2,
-           "bytes that stay on this disk when a topic uses remote storage; -2: "
-           "as retention.bytes"),
+           "bytes of a tiered partition that stay on each disk; -2: as "
+           "retention.bytes"),
     NUMBER("local.retention.ms", "log.local.retention.ms", LONG,
            local_retention_ms, -2, -2,
-           "time that records stay on this disk when a topic uses remote "
-           "storage; -2: as retention.ms"),
+           "time that the records of a tiered topic stay on the disks; -2: as "
+           "retention.ms"),
     NUMBER("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", LONG,
            compaction_lag_ms_max, INT64_MAX, 1,
            "longest time until a record can be compacted"),
@@ -169,12 +175,13 @@ static const struct topic_config configs[] = {
            "bytes that remote storage may be behind"),
     NUMBER("remote.copy.lag.ms", "log.remote.copy.lag.ms", LONG,
            remote_copy_lag_ms, 0, -1, "time that remote storage may be behind"),
-    KNOWN("remote.log.copy.disable", NULL, BOOLEAN, "false",
-          "whether copying to remote storage is paused"),
-    KNOWN("remote.log.delete.on.disable", NULL, BOOLEAN, "false",
-          "whether remote data is deleted when remote storage is switched off"),
-    KNOWN("remote.storage.enable", NULL, BOOLEAN, "false",
-          "whether old log files move to remote storage"),
+    TIERING("remote.log.copy.disable", pauses_uploads,
+            "whether uploads to the store of tiered storage are paused"),
+    TIERING("remote.log.delete.on.disable", deletes_on_disable,
+            "whether tiering may be switched off, which deletes the records "
+            "that only the store has"),
+    TIERING("remote.storage.enable", is_tiered,
+            "whether old records move to the store of tiered storage"),
     NUMBER("retention.bytes", "log.retention.bytes", LONG, retention_bytes, -1,
            -1,
            "size of a partition from which on its oldest log files are "
@@ -643,6 +650,63 @@ void topic_settings_settle(struct topic_settings *settings,
     }
 }
 
+static enum err topic_settings_check_local(const char *unit, int64_t local,
+                                           int64_t whole, struct why *why)
+{
+    if (whole >= 0 && (local == -1 || local > whole)) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "local.retention.%s (%lld) keeps more than retention.%s "
+                       "(%lld), which covers the disks and the store: lower "
+                       "the first, or raise the second",
+                       unit, (long long)local, unit, (long long)whole);
+    }
+    return ERR_NONE;
+}
+
+static enum err topic_settings_check_tiered(const struct topic_settings *s,
+                                            struct why *why)
+{
+    enum err err;
+
+    if ((s->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "a compacted topic cannot be tiered: set "
+                       "cleanup.policy=delete, or remote.storage.enable=false");
+    }
+    err = topic_settings_check_local("ms", s->local_retention_ms,
+                                     s->retention_ms, why);
+    return err ? err
+               : topic_settings_check_local("bytes", s->local_retention_bytes,
+                                            s->retention_bytes, why);
+}
+
+enum err topic_settings_check_tiering(const struct topic_settings *settings,
+                                      struct topic_tiering tiering,
+                                      struct why *why)
+{
+    if (tiering.was_tiered && !settings->is_tiered &&
+        !settings->deletes_on_disable) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "switching remote.storage.enable off deletes the "
+                       "records that only the store has: confirm that with "
+                       "remote.log.delete.on.disable=true, or only pause the "
+                       "uploads with remote.log.copy.disable=true");
+    }
+    if ((settings->is_tiered || settings->pauses_uploads ||
+         settings->deletes_on_disable) &&
+        feature_require(tiering.level, TIER_LEVEL, why,
+                        "tiered storage needs")) {
+        return ERR_INVALID_CONFIG;
+    }
+    if (settings->is_tiered && !tiering.was_tiered && !tiering.has_store) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "remote.storage.enable=true needs a store: add tier = { "
+                       "folder = ... } or tier = { url = ... } to each "
+                       "broker's config.lua, and restart the brokers");
+    }
+    return ERR_NONE;
+}
+
 enum err topic_settings_check(const struct topic_settings *settings,
                               struct why *why)
 {
@@ -653,7 +717,8 @@ enum err topic_settings_check(const struct topic_settings *settings,
                        (long long)settings->compaction_lag_ms_min,
                        (long long)settings->compaction_lag_ms_max);
     }
-    return ERR_NONE;
+    return settings->is_tiered ? topic_settings_check_tiered(settings, why)
+                               : ERR_NONE;
 }
 
 struct str topic_config_about(const struct topic_config *config,

@@ -1,8 +1,7 @@
 /* topic_config_core.h - the configs of a topic: names, types, limits, defaults.
  *
  * One table holds every topic config of Kafka's and ours ("tidemark.*"). Most
- * are honoured. Those that only matter for remote storage or several replicas
- * are checked and kept, as Kafka does for a topic without these. A few are
+ * are honoured. Some are only checked and kept, without an effect. A few are
  * fixed in this version: they are accepted with their default value only and
  * refused by name with any other, so that nobody believes in something that
  * does not happen. Values are texts on the wire, in commands and in SQLite;
@@ -67,8 +66,12 @@ struct topic_settings {
     int64_t compaction_lag_ms_max;
     int64_t cleanable_millionths; /* min.cleanable.dirty.ratio */
 
-    int64_t local_retention_bytes;
-    int64_t local_retention_ms;
+    int64_t is_tiered; /* remote.storage.enable */
+    int64_t pauses_uploads;
+    int64_t deletes_on_disable;
+    int64_t local_retention_bytes; /* -2: as retention_bytes */
+    int64_t local_retention_ms;    /* -2: as retention_ms */
+
     int64_t remote_copy_lag_bytes;
     int64_t remote_copy_lag_ms;
     int64_t segment_jitter_ms;
@@ -101,6 +104,7 @@ struct topic_config {
     const char *fixed_text; /* the only accepted value of a fixed one */
     const char *instead;    /* how else a fixed one is set; NULL: not at all */
     bool is_replica_list;   /* a fixed one that accepts any list of replicas */
+    bool has_no_default;    /* only a topic can change it */
     int64_t initial;        /* the default of a broker that was told nothing */
     int64_t min;
     int64_t max;
@@ -129,6 +133,19 @@ void topic_settings_settle(struct topic_settings *settings,
  * Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err topic_settings_check(const struct topic_settings *settings,
                                        struct why *why);
+
+/* The circumstances in which a topic's configs change. */
+struct topic_tiering {
+    int32_t level;
+    bool has_store; /* the broker's config has `tier` */
+    bool was_tiered;
+};
+
+/* Whether a topic may begin or end tiering, as its new settings say.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err
+topic_settings_check_tiering(const struct topic_settings *settings,
+                             struct topic_tiering tiering, struct why *why);
 
 /* Parses a value of a config that is not fixed. Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err topic_config_read(const struct topic_config *config,

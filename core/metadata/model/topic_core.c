@@ -170,6 +170,7 @@ struct topic *topic_new(const struct topic_parts *parts)
         struct topic_partition *p = &room.partitions[i];
 
         *p = parts->partitions[i];
+        p->tier = tier_partition_ref(p->tier);
         topic->writable_count += topic_partition_is_writable(p);
         p->replicas = topic_keep_numbers(&room, p->replicas, p->replicas_count);
         p->isr = topic_keep_numbers(&room, p->isr, p->isr_count);
@@ -197,6 +198,10 @@ struct topic *topic_new(const struct topic_parts *parts)
         topic->settings.cleanup_policy = TOPIC_CLEANUP_DELETE;
     }
     topic_override_settings(topic, &topic->settings);
+    /* A default of a config file can ask for both, which no check has seen. */
+    if (topic->settings.is_tiered) {
+        topic->settings.cleanup_policy &= ~(int64_t)TOPIC_CLEANUP_COMPACT;
+    }
     topic->settings.mirror = topic_mirror(topic).state;
     topic_settings_settle(&topic->settings,
                           parts->partitions_count == 0
@@ -249,6 +254,9 @@ void topic_unref(struct topic *topic)
         if (parsed != NULL) {
             arena_reset(&parsed->arena);
             mem_free(parsed);
+        }
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            tier_partition_unref(topic->partitions[i].tier);
         }
         lineup_unref(topic->serializers);
         barrier_unref(topic->barrier);
@@ -359,6 +367,9 @@ static uint64_t topic_partition_fingerprint(uint64_t h,
     }
     if (p->start.is_shared) {
         fingerprint_int(&h, p->start.offset);
+    }
+    if (p->tier != NULL) {
+        fingerprint_int(&h, (int64_t)tier_partition_fingerprint(p->tier));
     }
     return h;
 }

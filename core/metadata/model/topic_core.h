@@ -11,6 +11,7 @@
 #include "base/uuid.h"
 #include "metadata/model/barrier_core.h"
 #include "metadata/model/lineup_core.h"
+#include "metadata/model/tier_core.h"
 #include "metadata/model/topic_config_core.h"
 #include <stdatomic.h>
 
@@ -33,8 +34,8 @@ enum { TOPIC_START_PENDING = -1 };
 
 /* The offset below which the replicas of a partition may delete records. */
 struct topic_start {
-    /* False with one replica, and below feature level 9. The offset is 0 then,
-     * and the leader's own start counts. */
+    /* False with one replica and no tiering, and below feature level 9. The
+     * offset is 0 then, and the leader's own start counts. */
     bool is_shared;
     int64_t offset; /* or TOPIC_START_PENDING, until the leader proposes one */
 };
@@ -84,8 +85,21 @@ struct topic_partition {
      * in sync yet. 0: no limit. */
     int64_t move_bytes_per_second;
     struct topic_awaited awaited;
-    struct topic_start start;
+    struct topic_start start; /* with tiering: the local start */
+    /* NULL: it is not tiered. Otherwise its start is agreed. */
+    const struct tier_partition *tier;
 };
+
+/* A copy for the partition's journal, which is never tiered. */
+static inline struct topic_partition
+topic_partition_untiered(const struct topic_partition *p)
+{
+    struct topic_partition copy = *p;
+
+    copy.tier = NULL;
+    copy.start = p->replicas_count == 1 ? (struct topic_start){0} : p->start;
+    return copy;
+}
 
 static inline bool topic_partition_is_moving(const struct topic_partition *p)
 {

@@ -28,6 +28,9 @@ struct cut cuts_of_election(const struct topic_partition *before,
 
     /* A leader that ends below the agreed start begins empty there. */
     cut.start = is_rival ? 0 : before->start.offset;
+    if (before->tier != NULL) {
+        cut.start = before->tier->tiered_end;
+    }
     if (before->conflicting_count > 0) {
         cut.fork = MIN(cut.end, before->conflict_from);
         cut.first_epoch = p->first_epoch;

@@ -2,6 +2,7 @@
 #include "metadata/state/draft_core.h"
 
 #include "metadata/model/topics_private.h"
+#include "metadata/state/tier_draft_core.h"
 
 static struct topic_partition *draft_copy(const struct topic *topic,
                                           struct arena *arena)
@@ -27,6 +28,8 @@ struct draft *draft_new(struct state_step *step, const struct topic *topic,
         draft->journals = draft_copy(draft->lanes, arena);
     }
     draft->min_insync = (int32_t)own.min_insync_replicas;
+    draft->is_tiered =
+        own.is_tiered && step->state->schema_version >= TIER_LEVEL;
     draft->replication_factor = topic->replication_factor;
     return draft;
 }
@@ -46,6 +49,7 @@ struct election draft_election(const struct draft *draft, int32_t index)
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .shares_start =
             draft->step->state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS,
+        .is_tiered = draft->is_tiered,
         .arena = draft->arena};
 }
 
@@ -110,7 +114,7 @@ static void draft_report(struct state_result *result, struct topic *before,
 static void draft_commit_topic(struct state_step *step,
                                const struct topic *topic,
                                const struct topic_partition *partitions,
-                               int16_t replication_factor)
+                               int16_t replication_factor, bool has_changed)
 {
     struct topics *topics = &step->state->topics;
     struct topic_parts parts = topic_parts_of(topic, &topics->defaults);
@@ -130,7 +134,7 @@ static void draft_commit_topic(struct state_step *step,
         rows_i64(step->rows, replication_factor);
         rows_text(step->rows, topic->name);
     }
-    if (rows_count(step->rows) == rows_before && !step->has_new_defaults) {
+    if (rows_count(step->rows) == rows_before && !has_changed) {
         return;
     }
     parts.partitions = partitions;
@@ -144,10 +148,18 @@ static void draft_commit_topic(struct state_step *step,
 /* Lanes first: their lists may point into the topic that is replaced next. */
 void draft_commit(const struct draft *draft)
 {
+    struct state_step *step = draft->step;
+    struct topic *before = topic_ref((struct topic *)(uintptr_t)draft->topic);
+    bool has_new_tiers = tier_draft_settle(draft);
+
     if (draft->lanes != NULL) {
-        draft_commit_topic(draft->step, draft->lanes, draft->journals,
-                           draft->lanes->replication_factor);
+        draft_commit_topic(step, draft->lanes, draft->journals,
+                           draft->lanes->replication_factor,
+                           step->has_new_defaults);
     }
-    draft_commit_topic(draft->step, draft->topic, draft->partitions,
-                       draft->replication_factor);
+    draft_commit_topic(step, before, draft->partitions,
+                       draft->replication_factor,
+                       step->has_new_defaults || has_new_tiers);
+    tier_draft_release(draft);
+    topic_unref(before);
 }

@@ -17,6 +17,7 @@ struct draft {
     struct topic_partition *partitions;
     struct topic_partition *journals; /* of the lanes */
     int32_t min_insync;               /* the topic's own; 0: not set */
+    bool is_tiered;                   /* by the topic's own config */
     int16_t replication_factor;
     struct draft *next; /* for the caller */
 };

@@ -11,6 +11,7 @@
 #include "base/fingerprint.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/state/state_private.h"
+#include "metadata/state/tier_draft_core.h"
 #include "wire/lane_id.h"
 
 void state_init(struct state *state, const struct topic_settings *defaults)
@@ -40,6 +41,7 @@ void state_fini(struct state *state)
     sorted_list_fini(&state->checkpoints);
     sorted_list_fini(&state->mirror_facts);
     sorted_list_fini(&state->alerts);
+    tier_store_fini(&state->tier);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
     registry_unref(state->registry);
@@ -80,7 +82,7 @@ int64_t state_digest(const struct state *state)
                    backup_holds_digest(&state->holds);
 
     sum += state->checkpoints.digest + state->mirror_facts.digest +
-           state->alerts.digest;
+           state->alerts.digest + tier_store_digest(&state->tier);
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }
@@ -302,6 +304,7 @@ static enum err state_delete_topic(struct state_step *step,
                          step->rows);
     state_forget_facts(step, topic);
     state_forget_barrier(step, topic);
+    tier_draft_forget_topic(step, topic);
     if (has_columns) {
         state_note_deleted(step, topic, c);
     }

@@ -87,6 +87,7 @@ struct state {
     struct sorted_list checkpoints;  /* of pipelines; items: group_config */
     struct sorted_list mirror_facts; /* see mirror_facts_core.h */
     struct sorted_list alerts;       /* see alerts_core.h */
+    struct tier_store tier;
     struct plugin_sources *plugins;  /* NULL: none yet */
     const struct auth *auth;         /* never NULL */
     const struct registry *registry; /* NULL: no schemas yet */
@@ -243,6 +244,10 @@ MUST_USE enum err state_check_pipeline(const struct state *state,
                                        struct str name, struct str definition,
                                        const struct attachment *processor,
                                        struct why *why);
+
+/* A live broker that has never found the cluster's store; -1: none. Uploads
+ * wait for it, because it could not serve their records. */
+int32_t state_find_store_stranger(const struct state *state);
 
 /* Of groups: which of the COORDINATOR_SLOTS. Never to be changed. */
 int32_t coordinator_slot(struct str group_id);

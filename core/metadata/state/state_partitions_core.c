@@ -2,74 +2,9 @@
  * alter_isr, mark_damage, raise_start, elect_leaders and reassign.
  * election_core.c has their rules. */
 #include "metadata/model/mirror_core.h"
+#include "metadata/state/batch_core.h"
 #include "metadata/state/cuts_core.h"
-#include "metadata/state/draft_core.h"
-
-/* One such command while it is applied. */
-struct batch {
-    struct state_step *step;
-    struct map drafts; /* by the name of the topic */
-    struct draft *newest;
-    struct state_refusal *outcomes; /* one for each entry */
-    int32_t count;
-};
-
-static struct batch batch_begin(struct state_step *step, int32_t count)
-{
-    return (struct batch){.step = step,
-                          .outcomes =
-                              arena_array(&step->result->arena, (size_t)count,
-                                          sizeof(struct state_refusal)),
-                          .count = count};
-}
-
-static bool batch_is_lanes(const struct batch *batch, struct uuid topic_id)
-{
-    const struct topic *topic =
-        topics_find_id(&batch->step->state->topics, topic_id);
-
-    return topic != NULL && topic->is_lanes;
-}
-
-/* The draft that holds this partition; lanes share that of their topic. NULL:
- * there is no such partition. */
-static struct draft *batch_find(struct batch *batch, struct uuid topic_id,
-                                int32_t index)
-{
-    struct state *state = batch->step->state;
-    const struct topic *topic = topics_find_id(&state->topics, topic_id);
-    struct draft *draft;
-
-    if (topic == NULL || index < 0 || index >= topic->partitions_count) {
-        return NULL;
-    }
-    topic = topics_find_owner(&state->topics, topic);
-    draft = map_find(&batch->drafts, topic->name);
-    if (draft == NULL) {
-        draft = draft_new(batch->step, topic, &state->arena);
-        draft->next = batch->newest;
-        batch->newest = draft;
-        (void)map_put(&batch->drafts, topic->name, draft);
-    }
-    return draft;
-}
-
-static void batch_end(struct batch *batch)
-{
-    struct state_result *result = batch->step->result;
-
-    map_fini(&batch->drafts);
-    for (struct draft *d = batch->newest; d != NULL; d = d->next) {
-        draft_commit(d);
-    }
-    for (int32_t i = 0; i < batch->count; i++) {
-        if (batch->outcomes[i].err != ERR_NONE) {
-            batch->outcomes[result->refusals_count++] = (struct state_refusal){
-                .entry = (uint32_t)i, .err = batch->outcomes[i].err};
-        }
-    }
-    result->refusals = batch->outcomes;
-}
+#include "metadata/state/tier_draft_core.h"
 
 /* Applies either the entries for lanes or the other entries. */
 static void state_alter_isr_of(struct batch *batch,
@@ -143,14 +78,20 @@ enum err state_raise_start(struct state_step *step,
     for (int32_t i = 0; i < c->partitions_count; i++) {
         const struct command_raise_start_partition *p = &c->partitions[i];
         struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+        enum err *err = &batch.outcomes[i].err;
 
-        batch.outcomes[i].err =
-            draft == NULL
-                ? ERR_UNKNOWN_TOPIC_OR_PARTITION
-                : election_raise_start(batch_is_lanes(&batch, p->topic_id)
-                                           ? &draft->journals[p->index]
-                                           : &draft->partitions[p->index],
-                                       p->leader_epoch, p->offset);
+        if (draft == NULL) {
+            *err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else if (batch_is_lanes(&batch, p->topic_id)) {
+            *err = election_raise_start(&draft->journals[p->index],
+                                        p->leader_epoch, p->offset);
+        } else {
+            *err = election_raise_start(&draft->partitions[p->index],
+                                        p->leader_epoch, p->offset);
+            if (*err == ERR_NONE) {
+                tier_draft_raise_start(draft, p->index, p->offset);
+            }
+        }
     }
     batch_end(&batch);
     return ERR_NONE;
@@ -260,7 +201,7 @@ void state_settle_topic(struct state_step *step, int16_t replication_factor)
 
         if (topic->is_lanes) {
             /* It is new and empty, so it starts out like its partition. */
-            draft->journals[i] = draft->partitions[i];
+            draft->journals[i] = topic_partition_untiered(e.partition);
             draft->journals[i].partition_epoch = 1;
             draft->journals[i].damaged_count = 0;
         } else {

@@ -350,6 +350,22 @@ void state_delete_places(struct rows *rows, struct str topic,
 /* If the command has created lanes that a topic waits for, hands them over. */
 void state_link_lanes(struct state_step *step);
 
+/* state_tier_core.c */
+enum err state_begin_upload(struct state_step *step,
+                            const struct command_begin_upload *c);
+enum err state_finish_upload(struct state_step *step,
+                             const struct command_finish_upload *c);
+enum err state_raise_local(struct state_step *step,
+                           const struct command_raise_local *c);
+enum err state_lose_objects(struct state_step *step,
+                            const struct command_lose_objects *c);
+enum err state_forget_objects(struct state_step *step,
+                              const struct command_forget_objects *c);
+enum err state_set_store(struct state_step *step,
+                         const struct command_set_store *c);
+enum err state_note_owner(struct state_step *step,
+                          const struct command_note_owner *c);
+
 /* state_alerts_core.c */
 enum err state_set_alert(struct state_step *step,
                          const struct command_set_alert *c);

@@ -30,6 +30,7 @@ struct net;
 struct plugin_manager;
 struct registry_calls;
 struct repair;
+struct tier;
 struct replica_manager;
 struct request_counts;
 struct scrub;
@@ -65,6 +66,7 @@ struct admin_options {
     struct replica_manager *replica_manager;
     struct scrub *scrub;
     struct repair *repair;
+    struct tier *tier;
     struct coordinator *coordinator;
     struct txn *txn;
     struct console *console;

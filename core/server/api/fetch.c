@@ -14,6 +14,9 @@
  *
  * While a topic with keep_order changes, consumers stop at its barrier.
  *
+ * Records below the local start come from the cache of tiered storage. A look
+ * starts their load, and the partition is empty until that has ended.
+ *
  * An error of a partition is a field of the answer and ends the wait. None
  * begins while memory is over its limit: the answer may be empty. What a
  * session's client knows already is left out of the answer.
@@ -324,15 +327,25 @@ void fetch_note_ends(struct fetch_item *item)
                                : replica_high_watermark(item->replica);
 }
 
-/* The stored bytes that the item has yet to read, at most limit. */
-static uint64_t fetch_count_bytes(const struct fetch_item *item,
-                                  struct log *log, uint64_t limit)
+static int64_t fetch_next_offset(const struct fetch_item *item)
 {
-    int64_t offset = item->scan == NULL ? item->wish->fetch_offset
-                                        : fetch_view_next_offset(item);
+    return item->scan == NULL ? item->wish->fetch_offset
+                              : fetch_view_next_offset(item);
+}
+
+/* The stored bytes that the item has yet to read, at most limit. A partition
+ * counts as empty until its block has come from the store. */
+static uint64_t fetch_count_bytes(struct fetch_item *item, struct log *log,
+                                  uint64_t limit)
+{
+    int64_t offset = fetch_next_offset(item);
 
     if (offset >= item->limit) {
         return 0;
+    }
+    if (log_reads_store(log, offset)) {
+        item->awaits_store = log_is_loading(log, offset);
+        return item->awaits_store ? 0 : limit;
     }
     limit = MIN(limit, (uint64_t)MAX(item->wish->max_bytes, 1));
     return fetch_is_stable(item) ? log_stable_bytes(log, offset, limit)
@@ -353,6 +366,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->log_start = -1;
     item->diverging_epoch = -1;
     item->is_unsettled = false;
+    item->awaits_store = false;
     item->preferred = -1;
     item->err = item->denied != ERR_NONE
                     ? item->denied
@@ -477,6 +491,11 @@ static bool fetch_watch(struct fetch_item *item)
     waiter->wake = fetch_wake;
     if (item->is_unsettled) {
         return replica_wait_settled(item->replica, waiter);
+    }
+    if (item->awaits_store) { /* in this order, no arrival is missed */
+        return replica_wait(item->replica, waiter, INT64_MAX) &&
+               log_is_loading(replica_log(item->replica),
+                              fetch_next_offset(item));
     }
     if (!item->is_paused && item->stable_offset >= item->limit) {
         /* The replica also wakes its waiters when the barrier goes. */

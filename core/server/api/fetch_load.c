@@ -57,7 +57,7 @@ static void fetch_load_run(struct log_job *job)
     if (err || item->range.bytes == 0) {
         fetch_read_drop(item);
     }
-    f->load.err = err;
+    f->load.err = err == ERR_LOADING ? ERR_NONE : err;
 }
 
 static void fetch_load_done(struct log_job *job)

@@ -4,7 +4,8 @@
  * what the log publishes; a real timestamp and the largest one are looked up in
  * the files of the logs, on one reader thread, one partition after the other,
  * so that a long list does not stand in the way of those who wait for a sync;
- * answer. A partition that is named twice is answered once, with an error.
+ * answer. A search that needs the store then waits for it without a thread. A
+ * partition that is named twice is answered once, with an error.
  *
  * With read_committed, the latest offset is the last stable one, and a search
  * that ends at or above it finds nothing. With tidemark.committed.only, that
@@ -16,6 +17,7 @@
 #include "io/loop/read_work.h"
 #include "server/api/lookup.h"
 #include "coordinator/group/lag.h"
+#include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
 #include "cluster/replica/replica.h"
 #include "wire/list_offsets.h"
@@ -40,6 +42,8 @@ struct list_offsets_item {
     struct replica *replica; /* lives while its log is pinned */
     enum err err;
     struct log_found found;
+    struct list_offsets *list;
+    struct log_time_job again; /* the search, while it waits for the store */
 };
 
 struct list_offsets {
@@ -51,6 +55,7 @@ struct list_offsets {
     struct map items_by_key; /* topic and partition; while it looks */
     struct call call;
     struct work work;
+    uint32_t searches_count; /* that wait for the store */
 };
 
 static enum flow_verdict list_offsets_look(struct flow *flow);
@@ -108,6 +113,24 @@ static void list_offsets_add_search(struct list_offsets_item *item,
     log_pin(item->log);
 }
 
+/* The four offsets that bound the two tiers; -1: there is none. */
+static int64_t list_offsets_of_tiers(struct replica *replica, int64_t timestamp)
+{
+    int64_t start = replica_start_offset(replica);
+    int64_t tiered_end = log_tiered_end(replica_log(replica));
+
+    if (timestamp == LIST_EARLIEST) {
+        return start;
+    }
+    if (timestamp == LIST_EARLIEST_LOCAL) {
+        return replica_local_start(replica);
+    }
+    if (timestamp == LIST_LATEST_TIERED) {
+        return tiered_end > start ? tiered_end - 1 : -1;
+    }
+    return tiered_end < 0 ? -1 : MAX(tiered_end, start);
+}
+
 /* Answers what can be answered at once, or leaves a search in item->log. */
 static enum err list_offsets_answer(struct list_offsets_item *item,
                                     struct replica *replica,
@@ -150,12 +173,12 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:
-        item->found.offset = replica_start_offset(replica);
-        item->found.leader_epoch = log_epoch_of(log, item->found.offset);
-        return ERR_NONE;
     case LIST_LATEST_TIERED:
     case LIST_EARLIEST_PENDING_UPLOAD:
-        return ERR_NONE; /* there is no tiered storage: none */
+        item->found.offset = list_offsets_of_tiers(replica, item->timestamp);
+        item->found.leader_epoch =
+            item->found.offset < 0 ? -1 : log_epoch_of(log, item->found.offset);
+        return ERR_NONE;
     default:
         list_offsets_add_search(item, replica,
                                 item->is_committed ? end : INT64_MAX);
@@ -366,20 +389,57 @@ static void list_offsets_run(struct work *work)
             item->err =
                 log_find_time(item->log, item->timestamp, &item->found, NULL);
         }
-        if (item->log != NULL && item->found.offset >= item->limit) {
-            item->found = (struct log_found){-1, -1, -1};
-        }
     }
 }
 
+static void list_offsets_end_search(struct list_offsets *list)
+{
+    if (--list->searches_count > 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < list->item_count; i++) {
+        struct list_offsets_item *item = &list->items[i];
+
+        if (item->log != NULL && item->found.offset >= item->limit) {
+            item->found = (struct log_found){-1, -1, -1};
+        }
+        list_offsets_drop_search(item);
+    }
+    flow_resume(&list->r->flow, ERR_NONE);
+}
+
+static void list_offsets_searched_again(struct log_time_job *search)
+{
+    struct list_offsets_item *item =
+        container_of(search, struct list_offsets_item, again);
+
+    item->err = search->err;
+    item->found = search->found;
+    list_offsets_end_search(item->list);
+}
+
+/* The first pass has started the loads of all partitions. */
 static void list_offsets_search_done(struct work *work)
 {
     struct list_offsets *list = container_of(work, struct list_offsets, work);
 
+    list->searches_count = 1;
     for (uint32_t i = 0; i < list->item_count; i++) {
-        list_offsets_drop_search(&list->items[i]);
+        struct list_offsets_item *item = &list->items[i];
+
+        if (item->log != NULL && item->err == ERR_LOADING) {
+            item->list = list;
+            item->again = (struct log_time_job){
+                .log = item->log,
+                .timestamp_ms = item->timestamp == LIST_MAX_TIMESTAMP
+                                    ? LOG_MAX_TIMESTAMP
+                                    : item->timestamp,
+                .done = list_offsets_searched_again};
+            list->searches_count++;
+            log_time_job_submit(&item->again);
+        }
     }
-    flow_resume(&list->r->flow, ERR_NONE);
+    list_offsets_end_search(list);
 }
 
 static enum flow_verdict list_offsets_search(struct flow *flow)

@@ -12,6 +12,7 @@
  * begins when the one before has ended, in the reverse order of the way up. */
 #include "server/broker/broker.h"
 
+#include "cluster/tier/tier.h"
 #include "server/api/report.h"
 #include "plugin/attach/internal_topics.h"
 #include "security/audit/audit.h"
@@ -375,6 +376,7 @@ static void broker_open_admin(struct server *server)
         .shown_count = server->shown_count,
         .replicas = server->replicas,
         .repair = server->repair,
+        .tier = server->tier,
         .txn = server->txn,
         .console = server->console,
         .registry = server->registry,
@@ -527,7 +529,9 @@ static void broker_metadata_ready(void *arg,
     server->repair =
         repair_open(&(struct repair_options){.controller = server->controller,
                                              .manager = server->replica_manager,
-                                             .replicas = server->replicas});
+                                             .replicas = server->replicas,
+                                             .tier = server->tier});
+    tier_start(server->tier);
     server->txn_link = txn_link_open(
         server->controller, server->replica_manager, broker_make_room, server);
     broker_tell_old_partitions(server);
@@ -640,7 +644,13 @@ static void broker_open_replicas(struct server *server)
     server->view_skips = view_skips_open();
     server->replicas =
         replicas_open(loop_env(loops_at(server->loops, 0)), server->view_skips);
+    server->tier = tier_open(&(struct tier_options){
+        .controller = server->controller,
+        .store = settings->tier.is_set ? &settings->tier.store : NULL,
+        .cache_bytes = settings->tier.cache_bytes,
+        .keep_deleted_ms = settings->tier.keep_deleted_ms});
     options.replicas = server->replicas;
+    options.tier = server->tier;
     server->replica_manager =
         replica_manager_open(server->controller, &options);
 }
@@ -661,6 +671,7 @@ static void broker_start(void *arg)
         .defaults = settings->defaults.report,
         .defaults_count = settings->defaults.report_count,
         .partitions_max = settings->limits.partitions,
+        .has_store = settings->tier.is_set,
         .max_feature_level = settings->cluster.max_feature_level,
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .peers = &settings->cluster.mesh,
@@ -798,6 +809,7 @@ int broker_serve(const struct settings *settings,
     signals_block();
     loops_close(server.loops);
     route_close(server.route);
+    tier_free(server.tier);
     txn_link_free(server.txn_link);
     notify_free(server.notify);
     reserve_close(server.reserve);

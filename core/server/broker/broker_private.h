@@ -54,6 +54,7 @@ struct server {
     struct controller_task *internal_topics;
     struct controller_task *digest_check;
     struct repair *repair;
+    struct tier *tier;
     struct txn_link *txn_link;
     struct controller_task *auto_balance;
     struct controller_task *hold_expiry;

@@ -16,6 +16,7 @@
  * the process at once. */
 #include "server/broker/broker_private.h"
 
+#include "cluster/tier/tier.h"
 #include "security/audit/audit.h"
 #include "plugin/attach/internal_topics.h"
 #include "base/mem.h"
@@ -124,6 +125,7 @@ static void broker_controller_closed(void *arg)
 
 static void broker_close_controller(struct server *server)
 {
+    tier_stop(server->tier);
     controller_task_close(server->auto_balance);
     controller_task_close(server->hold_expiry);
     step_back_close(server->step_back);
@@ -272,6 +274,7 @@ void broker_stop_clients(struct server *server)
     admin_http_stop(server->http);
     alert_runner_stop(server->alerts);
     console_stop(server->console);
+    tier_stop(server->tier);
     queues_stop(server->queues);
     repartitions_stop(server->repartitions);
     txn_stop(server->txn);

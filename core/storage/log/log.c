@@ -675,6 +675,7 @@ void log_configure(struct log *log, const struct log_config *config)
 {
     log->config = *config;
     log->expired_end = 0;
+    log->local_expired_end = 0;
 }
 
 struct watch *log_flushed_watch(struct log *log)
@@ -700,11 +701,6 @@ int64_t log_flushed_end(const struct log *log)
 int64_t log_local_start(const struct log *log)
 {
     return atomic_load_explicit(&log->view.start, memory_order_acquire);
-}
-
-int64_t log_start_offset(const struct log *log)
-{
-    return log_local_start(log);
 }
 
 int64_t log_segment_base(const struct log *log, int64_t offset)
@@ -742,11 +738,17 @@ int64_t log_newest_ms(struct log *log)
 {
     const struct view_list *list = view_list(&log->view);
     int64_t newest_ms = -1;
+    struct log_object last;
 
     for (uint32_t i = list == NULL ? 0 : list->count; i > 0 && newest_ms == -1;
          i--) {
         newest_ms = atomic_load_explicit(&list->segments[i - 1]->max_timestamp,
                                          memory_order_relaxed);
+    }
+    if (newest_ms == -1 &&
+        log_find_object(log, log_tiered_end(log) - 1, &last) &&
+        last.oldest_at_ms >= 0) {
+        return last.newest_at_ms;
     }
     return newest_ms;
 }
@@ -841,9 +843,10 @@ void log_epoch_end(struct log *log, int32_t leader_epoch, int32_t *found_epoch,
     must(pthread_mutex_lock(&log->epochs_lock) == 0);
     epochs_end(&log->epochs, leader_epoch, end, found_epoch, end_offset);
     must(pthread_mutex_unlock(&log->epochs_lock) == 0);
+    log_tier_epoch_end(log, leader_epoch, found_epoch, end_offset);
 }
 
-int32_t log_epoch_of(struct log *log, int64_t offset)
+int32_t log_local_epoch_of(struct log *log, int64_t offset)
 {
     int32_t epoch;
 
@@ -855,7 +858,7 @@ int32_t log_epoch_of(struct log *log, int64_t offset)
 
 static int32_t log_scan_epoch(void *arg, int64_t offset)
 {
-    return log_epoch_of(arg, offset);
+    return log_local_epoch_of(arg, offset);
 }
 
 void log_scan_init(struct log *log, struct scan *scan,

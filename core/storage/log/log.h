@@ -36,6 +36,11 @@ struct log_config {
     int64_t index_interval_bytes;
     int64_t retention_ms;    /* -1: for ever */
     int64_t retention_bytes; /* -1: any size */
+    /* These four count only for a tiered log (log_tier.h). */
+    int64_t local_retention_ms;    /* -1: for ever */
+    int64_t local_retention_bytes; /* -1: any size */
+    int64_t roll_bytes;            /* a segment ends here too; 0: it does not */
+    int64_t roll_pause_ms;         /* between two rolls by local retention */
     int64_t file_delete_delay_ms;
     int64_t flush_messages; /* async only: sync after so many records ... */
     int64_t flush_ms;       /* ... or so long; INT64_MAX: never by this */
@@ -232,7 +237,7 @@ int64_t log_visible_end(const struct log *log);
 int64_t log_flushed_end(const struct log *log);
 /* The first offset on this disk. Replication, repair and recovery go by it. */
 int64_t log_local_start(const struct log *log);
-/* The first offset for clients. */
+/* The first offset for clients. The store has those below the local start. */
 int64_t log_start_offset(const struct log *log);
 /* Owner loop. The base offset of the segment that holds offset. */
 int64_t log_segment_base(const struct log *log, int64_t offset);
@@ -252,12 +257,13 @@ struct log_range {
  * whole_first at least the first batch. The range begins with a whole batch,
  * and lies in one segment. bytes 0: nothing is visible, or the first batch has
  * more than max_bytes. Errors: ERR_OFFSET_OUT_OF_RANGE (below the start, above
- * the end), ERR_DAMAGED (the bytes there are known to be bad), ERR_DISK.
+ * the end), ERR_DAMAGED (the bytes there are known to be bad), ERR_LOADING
+ * (log_tier.h), ERR_DISK.
  * Source: KIP-74. */
 MUST_USE enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
                            bool whole_first, struct log_range *out);
-/* How many bytes log_read() could give in all from offset on, at most limit;
- * cheap: for min_bytes. */
+/* How many bytes log_read() could give in all from a local offset on, at most
+ * limit; cheap: for min_bytes. */
 uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit);
 
 /* Where a follower's last read ended, to spare the next one a search. Zero is
@@ -312,7 +318,7 @@ struct log_found {
 /* Any thread; reads files. First record at or after timestamp_ms, below the
  * visible end. The log must not be closed meanwhile (hold a pin: log_pin()).
  * Errors: ERR_DAMAGED (by the times around it, the record may be in a damaged
- * range), ERR_DISK. */
+ * range), ERR_LOADING (struct log_time_job waits for that), ERR_DISK. */
 MUST_USE enum err log_find_time(struct log *log, int64_t timestamp_ms,
                                 struct log_found *out, struct why *why);
 /* The same: the record with the largest timestamp. */

@@ -376,7 +376,10 @@ static bool log_must_roll(struct log *log, const struct log_gather *gather,
         .batch_last_offset = batch_last_offset(batch),
         .batch_max_timestamp = batch->max_timestamp,
         .wall_ms = log->queued_wall_ms,
-        .segment_bytes = log->config.segment_bytes,
+        .segment_bytes =
+            log->config.roll_bytes > 0
+                ? MIN(log->config.roll_bytes, log->config.segment_bytes)
+                : log->config.segment_bytes,
         .segment_ms = log->config.segment_ms,
         .segment_index_bytes = log->config.segment_index_bytes};
 

@@ -46,6 +46,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log->next_offset = mark.offset;
     log->must_roll = false;
     log->expired_end = 0;
+    log->local_expired_end = 0;
     log_aborts_toggle(log);
     log_publish(log);
     log_damage_trim(log);
@@ -301,6 +302,17 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     return log_cut_failed(log, err, why);
 }
 
+enum err log_restart_keeping(struct log *log, int64_t offset, int64_t keep_from,
+                             struct why *why)
+{
+    enum err err;
+
+    log->keeps_from = keep_from + 1;
+    err = log_restart_at(log, offset, why);
+    log->keeps_from = 0;
+    return err;
+}
+
 /* ---- the start ---- */
 
 /* The oldest segments go; the start follows. */
@@ -347,9 +359,9 @@ int64_t log_segment_time(struct log *log, struct segment *segment,
     return time;
 }
 
-/* The time that retention takes for the segment at this place. Where records
- * are lost, it is no earlier than the next segment that has a time. */
-static int64_t log_retain_time(struct log *log, uint32_t at, int64_t wall_ms)
+/* Where records are lost, it is no earlier than the next segment that has a
+ * time. */
+int64_t log_retain_time(struct log *log, uint32_t at, int64_t wall_ms)
 {
     struct segment *segment = log->segments[at];
 
@@ -582,6 +594,7 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
 
 int64_t log_retain(struct log *log, int64_t retention_wall_ms)
 {
+    bool is_tiered = log_tiered_end(log) >= 0;
     int64_t next_ms = INT64_MAX;
     struct why why;
 
@@ -591,10 +604,11 @@ int64_t log_retain(struct log *log, int64_t retention_wall_ms)
     if (log->producers != NULL && log->producers->expire != NULL) {
         log->producers->expire(log->producers, retention_wall_ms);
     }
-    if (log_retain_some(log, retention_wall_ms, true, &next_ms, &why)) {
+    if (log_retain_some(log, retention_wall_ms, !is_tiered, &next_ms, &why)) {
         trace(TRACE_WARN, "retention: %s", why.text);
     }
-    return next_ms;
+    return is_tiered ? MIN(next_ms, log_retain_tiers(log, retention_wall_ms))
+                     : next_ms;
 }
 
 void log_hold_expired(struct log *log, bool holds)

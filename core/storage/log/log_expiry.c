@@ -5,27 +5,50 @@
 
 enum { EXPIRY_BATCHES_MAX = 100000 }; /* in the search for a marker */
 
+struct expiry_sum {
+    int64_t offset;
+    struct log_expiry expiry;
+};
+
+static void log_expiry_add(void *arg, const struct log_object *object)
+{
+    struct expiry_sum *sum = arg;
+
+    if (object->first_offset > sum->offset) {
+        sum->expiry.later_bytes += object->bytes;
+    } else {
+        sum->expiry.newest_ms =
+            MAX(sum->expiry.newest_ms, object->newest_at_ms);
+    }
+}
+
 struct log_expiry log_expiry_of(struct log *log, int64_t offset,
                                 int64_t wall_ms)
 {
     const struct view_list *list = view_list(&log->view);
-    struct log_expiry expiry = {.newest_ms = list == NULL ? wall_ms : 0};
+    struct expiry_sum sum = {offset, {.newest_ms = list == NULL ? wall_ms : 0}};
+    int64_t tiered_end = log_history_start(log) < 0 ? -1 : log_tiered_end(log);
     uint32_t own = list == NULL ? 0 : view_list_floor(list, offset);
 
+    log_each_object(log, 0, tiered_end, log_expiry_add, &sum);
     for (uint32_t i = 0; list != NULL && i < list->count; i++) {
         struct segment *segment = list->segments[i];
 
-        if (i > own) {
-            expiry.later_bytes += (int64_t)segment_bytes(segment);
+        if (i + 1 < list->count && list->segments[i + 1]->base <= tiered_end) {
+            continue;
+        }
+        if (i > own || offset < tiered_end) {
+            sum.expiry.later_bytes +=
+                (int64_t)log_untiered_bytes(log, segment, tiered_end);
         } else {
             /* Only one segment without timestamps costs a system call. */
             int64_t ms = i == own ? log_segment_time(log, segment, wall_ms)
                                   : atomic_load(&segment->max_timestamp);
 
-            expiry.newest_ms = MAX(expiry.newest_ms, ms);
+            sum.expiry.newest_ms = MAX(sum.expiry.newest_ms, ms);
         }
     }
-    return expiry;
+    return sum.expiry;
 }
 
 /* The time of the segment's first marker from this offset on; -1: none. */

@@ -5,8 +5,8 @@
 
 #include "storage/log/log.h"
 
-/* Retention deletes whole segments, oldest first. It compares these two numbers
- * with retention.ms and retention.bytes. */
+/* Retention deletes whole segments or objects, oldest first. It compares these
+ * two numbers with retention.ms and retention.bytes. */
 struct log_expiry {
     int64_t newest_ms;   /* of the record's segment and all older ones */
     int64_t later_bytes; /* of all newer segments */

@@ -95,9 +95,9 @@ static enum err log_find_open(const struct log_find *find, uint32_t at,
         return why_set(why, ERR_DISK, "cannot read offset %lld: %s",
                        (long long)find->visible.offset, err_text(err));
     }
-    err = log_take_segment(find->log, find->list->segments[at],
-                           log_high(find->list, at, find->visible), handle,
-                           why);
+    err =
+        log_take_segment(find->log, find->list->segments[at],
+                         log_high(find->list, at, find->visible), handle, why);
     if (!err) {
         log_scan_init(find->log, scan, *handle, 0, limit);
     }
@@ -155,8 +155,8 @@ static enum err log_find_check(const struct log_find *find, bool found,
                    (long long)damage.from, (long long)damage.to - 1);
 }
 
-enum err log_find_time(struct log *log, int64_t timestamp_ms,
-                       struct log_found *out, struct why *why)
+static enum err log_find_local_time(struct log *log, int64_t timestamp_ms,
+                                    struct log_found *out, struct why *why)
 {
     struct view_mark visible;
     struct view_list *list = view_take_at(&log->view, &visible);
@@ -214,8 +214,8 @@ static enum err log_find_largest(const struct log_find *find, uint32_t at,
     return err == ERR_DISK ? err : ERR_NONE;
 }
 
-enum err log_find_max_timestamp(struct log *log, struct log_found *out,
-                                struct why *why)
+static enum err log_find_local_max(struct log *log, struct log_found *out,
+                                   struct why *why)
 {
     struct view_mark visible;
     struct view_list *list = view_take_at(&log->view, &visible);
@@ -253,6 +253,105 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
         err = why_set(why, ERR_DAMAGED, "the newest record is damaged");
     }
     return err == ERR_LIMIT ? ERR_DISK : err;
+}
+
+/* ---- both tiers ---- */
+
+/* Searches a verified block of the store. */
+static bool log_find_in_block(const struct log_find *find,
+                              const struct log_range *range)
+{
+    const struct lazy_handle *handle = range->pin;
+    struct scan_batch batch;
+    struct scan scan;
+    bool found = false;
+
+    scan_init(&scan, handle->file, range->position,
+              range->position + range->bytes);
+    scan.headers_only = true;
+    while (!found && !scan_next(&scan, &batch, NULL)) {
+        found = batch.header.max_timestamp >= find->time &&
+                log_find_record(find, &scan, &batch);
+    }
+    scan_fini(&scan);
+    return found;
+}
+
+/* Searches the objects below the local start. */
+static enum err log_find_stored_time(struct log *log, int64_t timestamp_ms,
+                                     struct log_found *out, struct why *why)
+{
+    struct log_find find = {.time = timestamp_ms, .out = out};
+    struct log_range range = {.fd = -1};
+    struct log_tier_read read = {.time_ms = MAX(timestamp_ms, 0),
+                                 .max_bytes = UINT32_MAX,
+                                 .range = &range};
+    bool found = false;
+
+    *out = (struct log_found){-1, -1, -1};
+    while (!found && (find.start_offset = log_history_start(log)) >= 0) {
+        enum err err;
+
+        read.offset = MAX(read.offset, find.start_offset);
+        if (read.offset >= log_local_start(log)) {
+            break;
+        }
+        err = log_read_store(log, &read);
+        if (!err) {
+            found = log_find_in_block(&find, &range);
+            read.offset = range.end_offset;
+            log_range_unpin(&range);
+        } else if (err != ERR_NOT_FOUND) {
+            return why_set(why, err == ERR_OFFSET_OUT_OF_RANGE ? ERR_DISK : err,
+                           "could not read offset %lld from the store",
+                           (long long)read.offset);
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Repeats the search if segments have gone meanwhile, whose records it may have
+ * missed in both tiers. */
+enum err log_find_time(struct log *log, int64_t timestamp_ms,
+                       struct log_found *out, struct why *why)
+{
+    int64_t local_start;
+    enum err err;
+
+    do {
+        local_start = log_local_start(log);
+        err = log_find_stored_time(log, timestamp_ms, out, why);
+        if (!err && out->offset < 0) {
+            err = log_find_local_time(log, timestamp_ms, out, why);
+        }
+    } while (local_start != log_local_start(log) &&
+             log_history_start(log) >= 0);
+    return err;
+}
+
+static void log_note_newest(void *newest_ms, const struct log_object *object)
+{
+    if (object->oldest_at_ms >= 0) {
+        *(int64_t *)newest_ms =
+            MAX(*(int64_t *)newest_ms, object->newest_at_ms);
+    }
+}
+
+enum err log_find_max_timestamp(struct log *log, struct log_found *out,
+                                struct why *why)
+{
+    enum err err = log_find_local_max(log, out, why);
+    struct log_found stored = {-1, -1, -1};
+    int64_t newest_ms = -1;
+
+    log_each_object(log, 0, log_local_start(log), log_note_newest, &newest_ms);
+    if (!err && newest_ms >= 0 && newest_ms >= out->timestamp_ms) {
+        err = log_find_stored_time(log, newest_ms, &stored, why);
+    }
+    if (err || stored.offset >= 0) {
+        *out = stored;
+    }
+    return err;
 }
 
 /* ---- the last record ---- */
@@ -331,10 +430,25 @@ static enum err log_back_step(struct log_back *back)
     return err;
 }
 
+/* An object knows only its last record, so any offset below that counts as
+ * visible. */
+static void log_back_object(struct log_back *back)
+{
+    struct log_hidden *hidden = &back->hidden;
+    struct log_object object;
+
+    back->batches_left--;
+    hidden->is_whole = true;
+    if (log_find_object(back->log, hidden->from - 1, &object)) {
+        hidden->from = MIN(hidden->from, object.records_end);
+        hidden->is_whole = hidden->from > object.first_offset;
+    }
+}
+
 struct log_hidden log_find_hidden(struct log *log, int64_t end,
                                   struct log_hidden known, int32_t batches_max)
 {
-    int64_t start = log_local_start(log);
+    int64_t start = log_start_offset(log);
     struct log_back back = {.log = log,
                             .list = view_take(&log->view),
                             .hidden = {.from = end, .to = end},
@@ -347,6 +461,8 @@ struct log_hidden log_find_hidden(struct log *log, int64_t end,
         }
         if (hidden->from <= start) {
             hidden->is_whole = true;
+        } else if (hidden->from <= log_local_start(log)) {
+            log_back_object(&back);
         } else if (log_damage_in(log, hidden->from - 1, hidden->from, NULL) ||
                    log_back_step(&back)) {
             break;

@@ -2,7 +2,12 @@
 #include "storage/log/log_job.h"
 
 #include "io/loop/cached.h"
+#include "io/loop/loop.h"
 #include "io/loop/read_work.h"
+#include "storage/log/log_private.h"
+
+/* Clients give a request 30 s. */
+enum { LOG_JOB_WAIT_MS = 20000 };
 
 bool log_job_try(struct log_job *job)
 {
@@ -27,9 +32,67 @@ static void log_job_done(struct work *work)
     log_unpin(log);
 }
 
+/* The log is pinned. */
+static void log_job_start(struct log_job *job)
+{
+    struct log_tier *tier = log_tier_of(job->log);
+
+    job->wait.arrivals = tier == NULL ? 0 : tier->arrivals(tier);
+    job->work = (struct work){.run = log_job_run, .done = log_job_done};
+    read_work_submit(&job->work);
+}
+
 void log_job_submit(struct log_job *job)
 {
     log_pin(job->log);
-    job->work = (struct work){.run = log_job_run, .done = log_job_done};
-    read_work_submit(&job->work);
+    job->gives_up_ms = 0;
+    log_job_start(job);
+}
+
+static void log_job_wake(struct mail *mail)
+{
+    log_job_start(container_of(mail, struct log_job, wait.mail));
+}
+
+bool log_job_retry(struct log_job *job)
+{
+    struct log_tier *tier = log_tier_of(job->log);
+    int64_t now_ms = env_now_ms(loop_env(loop_current()));
+
+    if (job->gives_up_ms == 0) {
+        job->gives_up_ms = now_ms + LOG_JOB_WAIT_MS;
+    }
+    job->wait.mail.deliver = log_job_wake;
+    job->wait.loop = loop_current();
+    if (now_ms >= job->gives_up_ms || !tier->wait(tier, &job->wait)) {
+        return false;
+    }
+    log_pin(job->log);
+    return true;
+}
+
+static void log_time_job_run(struct log_job *job)
+{
+    struct log_time_job *search = container_of(job, struct log_time_job, job);
+
+    search->err = search->timestamp_ms == LOG_MAX_TIMESTAMP
+                      ? log_find_max_timestamp(job->log, &search->found, NULL)
+                      : log_find_time(job->log, search->timestamp_ms,
+                                      &search->found, NULL);
+}
+
+static void log_time_job_done(struct log_job *job)
+{
+    struct log_time_job *search = container_of(job, struct log_time_job, job);
+
+    if (search->err != ERR_LOADING || !log_job_retry(job)) {
+        search->done(search);
+    }
+}
+
+void log_time_job_submit(struct log_time_job *search)
+{
+    search->job = (struct log_job){
+        .log = search->log, .run = log_time_job_run, .done = log_time_job_done};
+    log_job_submit(&search->job);
 }

@@ -9,7 +9,7 @@
 #ifndef LOG_LOG_JOB_H
 #define LOG_LOG_JOB_H
 
-#include "storage/log/log.h"
+#include "storage/log/log_tier.h"
 
 /* Caller's memory, in use until done. */
 struct log_job {
@@ -17,13 +17,34 @@ struct log_job {
     /* May run twice. The caller discards the result of a failed try. */
     void (*run)(struct log_job *job);
     void (*done)(struct log_job *job); /* only after log_job_submit() */
-    struct work work;                  /* private */
+    struct work work;                  /* private from here on */
+    struct log_tier_wait wait;
+    int64_t gives_up_ms; /* 0: it has not waited for the store */
 };
 
 /* Runs the job on this loop. False: its result is void. */
 MUST_USE bool log_job_try(struct log_job *job);
 /* Runs the job on a reader thread, and done on this loop in a later turn. */
 void log_job_submit(struct log_job *job);
+/* In done, after a read has failed with ERR_LOADING. Waits for the store
+ * without a thread, and then submits the job again. The caller discards its
+ * result first. False: it has waited long enough, or the log closes. */
+MUST_USE bool log_job_retry(struct log_job *job);
+
+#define LOG_MAX_TIMESTAMP INT64_MIN
+
+/* A search by time that waits for the store. Caller's memory, in use until
+ * done. */
+struct log_time_job {
+    struct log *log;
+    int64_t timestamp_ms;                      /* or LOG_MAX_TIMESTAMP */
+    void (*done)(struct log_time_job *search); /* in a later turn */
+    enum err err;                              /* out: as log_find_time() */
+    struct log_found found;                    /* out */
+    struct log_job job;                        /* private */
+};
+
+void log_time_job_submit(struct log_time_job *search);
 
 /* The batches that a log had written at one moment. */
 struct log_snapshot;

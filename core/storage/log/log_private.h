@@ -18,6 +18,7 @@
  *   log_aborts.c   checks and rebuilds the indexes of aborts
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
+ *   log_tier.c     the objects below the local start
  *
  * Invariants (log_check()):
  * 1. start <= visible <= end <= next; flushed <= end.
@@ -29,7 +30,7 @@
 
 #include "storage/files/epochs_core.h"
 #include "storage/log/flush.h"
-#include "storage/log/log.h"
+#include "storage/log/log_tier.h"
 #include "storage/files/scan.h"
 
 static inline struct log_append *log_append_of(struct list *node)
@@ -177,6 +178,11 @@ struct log {
     bool drop_retains;  /* retention wants them gone, at this time: */
     int64_t drop_wall_ms;
     int64_t expired_end;
+    _Atomic(struct log_tier *) tier; /* NULL: it was never tiered */
+    int64_t local_expired_end;
+    int64_t may_roll_at_ms; /* for local retention */
+    /* Dropped segments that reach it stay as *.cut files; 0: none do. */
+    int64_t keeps_from;
     int64_t hurries_until_ms; /* see log_space.h */
     bool is_trimmed;          /* since it was opened */
     struct {
@@ -278,6 +284,8 @@ void log_flush_epochs(struct log *log);
 void log_scan_init(struct log *log, struct scan *scan,
                    const struct lazy_handle *handle, uint64_t from,
                    uint64_t end);
+/* Any thread. log_epoch_of() by the list of this copy alone. */
+int32_t log_local_epoch_of(struct log *log, int64_t offset);
 /* "orders-3", for messages. */
 const char *log_name(const struct log *log, char text[300]);
 
@@ -486,10 +494,37 @@ MUST_USE enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
 /* The largest timestamp of the segment; of its file where no batch has one. */
 int64_t log_segment_time(struct log *log, struct segment *segment,
                          int64_t wall_ms);
+/* The time that retention takes for the segment at this place. */
+int64_t log_retain_time(struct log *log, uint32_t at, int64_t wall_ms);
 /* Takes the segments out that lie below the start. */
 void log_drop_unreachable(struct log *log);
 /* After a sync: takes out the segments that have waited for it. */
 void log_drop_waiting(struct log *log);
+
+/* log_tier.c; any thread. */
+static inline struct log_tier *log_tier_of(const struct log *log)
+{
+    return atomic_load_explicit(&log->tier, memory_order_acquire);
+}
+/* The log's start if it has objects; otherwise -1. */
+int64_t log_history_start(const struct log *log);
+void log_list_objects(const struct log *log, struct log_objects *objects);
+/* The objects that overlap [from, to), in order. */
+void log_each_object(const struct log *log, int64_t from, int64_t to,
+                     void (*each)(void *arg, const struct log_object *object),
+                     void *arg);
+/* The tier's read(), for an offset of log_reads_store(). Sets `until`. */
+MUST_USE enum err log_read_store(struct log *log, struct log_tier_read *read);
+/* Corrects the local answer of log_epoch_end() by the objects. */
+void log_tier_epoch_end(const struct log *log, int32_t leader_epoch,
+                        int32_t *found_epoch, int64_t *end_offset);
+/* At most the segment's bytes above tiered_end; 0 only if it is empty. */
+uint64_t log_untiered_bytes(const struct log *log,
+                            const struct segment *segment, int64_t tiered_end);
+
+/* log_tier_retain.c */
+/* Sets expired_end and local_expired_end. Returns as log_retain() does. */
+int64_t log_retain_tiers(struct log *log, int64_t wall_ms);
 
 /* log_compact.c */
 /* Whether segments may be replaced: none is taken out of the log meanwhile. */

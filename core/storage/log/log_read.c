@@ -687,35 +687,68 @@ static enum err log_read_in(struct log *log, const struct log_sight *sight,
     return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
 }
 
-enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
-                  bool whole_first, struct log_range *out)
+/* Sets read->limit. */
+static enum err log_read_local(struct log *log, struct view_end *end,
+                               struct log_tier_read *read)
 {
-    struct log_sight sight = log_look(log, &log->view.visible);
-    enum err err =
-        log_read_in(log, &sight, offset, max_bytes, whole_first, out);
+    struct log_sight sight = log_look(log, end);
+    struct log_range *out = read->range;
+    enum err err = log_read_in(log, &sight, read->offset, read->max_bytes,
+                               read->whole_first, out);
 
-    log_sight_release(&sight);
-    return err;
-}
-
-enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
-                         bool whole_first, struct log_range *out,
-                         struct aborted_list *aborted)
-{
-    struct log_sight sight = log_look(log, &log->view.stable);
-    enum err err =
-        log_read_in(log, &sight, offset, max_bytes, whole_first, out);
-
-    if (!err && out->bytes > 0) {
-        err = log_search_aborted(log, sight.list, offset, out->end_offset,
-                                 aborted);
+    if (!err && out->bytes > 0 && read->aborted != NULL) {
+        err = log_search_aborted(log, sight.list, read->offset, out->end_offset,
+                                 read->aborted);
     }
     log_sight_release(&sight);
     if (err) {
         log_range_unpin(out);
         *out = (struct log_range){.fd = -1};
     }
+    read->limit = sight.mark.offset;
     return log_read_err(err);
+}
+
+/* Goes on locally if the store has no record for the reader. */
+static enum err log_read_tiers(struct log *log, struct view_end *end,
+                               struct log_tier_read *read)
+{
+    enum err err = log_read_local(log, end, read);
+
+    while (err && log_reads_store(log, read->offset)) {
+        err = log_read_store(log, read);
+        if (err != ERR_NOT_FOUND) {
+            return err;
+        }
+        err = read->offset > log_end_offset(log)
+                  ? ERR_NONE
+                  : log_read_local(log, end, read);
+    }
+    return err;
+}
+
+enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
+                  bool whole_first, struct log_range *out)
+{
+    return log_read_tiers(log, &log->view.visible,
+                          &(struct log_tier_read){.offset = offset,
+                                                  .time_ms = -1,
+                                                  .max_bytes = max_bytes,
+                                                  .whole_first = whole_first,
+                                                  .range = out});
+}
+
+enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
+                         bool whole_first, struct log_range *out,
+                         struct aborted_list *aborted)
+{
+    return log_read_tiers(log, &log->view.stable,
+                          &(struct log_tier_read){.offset = offset,
+                                                  .time_ms = -1,
+                                                  .max_bytes = max_bytes,
+                                                  .whole_first = whole_first,
+                                                  .range = out,
+                                                  .aborted = aborted});
 }
 
 /* A follower that has read to the end of the active segment goes on there, if

@@ -53,16 +53,25 @@ static void log_remove_files(struct disk *disk, const char *folder,
 
 /* Takes the names of a segment's files away, the .log first: what a crash
  * leaves of the others is an orphan. */
-static enum err log_unname(struct log *log, int64_t base, struct why *why)
+static enum err log_unname(struct log *log, const struct segment *segment,
+                           struct why *why)
 {
+    int64_t base = segment->base;
+    bool keeps = log->keeps_from > 0 && segment_bytes(segment) > 0 &&
+                 atomic_load(&segment->end_offset) >= log->keeps_from;
     char from[NAMES_PATH_BYTES];
+    char kept[NAMES_PATH_BYTES];
 
     for (size_t i = 0; i < ARRAY_COUNT(log_suffixes); i++) {
         char *to;
         enum err err;
 
         names_path(from, log->folder, base, log_suffixes[i]);
-        to = mem_printf("%s" NAMES_DELETED, from);
+        if (i == 0 && keeps) {
+            log_cut_path(log, base, kept);
+        }
+        to = i == 0 && keeps ? mem_dupz(kept)
+                             : mem_printf("%s" NAMES_DELETED, from);
         err = disk_rename(log->env->disk, from, to, why);
         mem_free(to);
         if (err && err != ERR_NOT_FOUND) {
@@ -131,7 +140,7 @@ enum err log_drop_segments(struct log *log, uint32_t at, uint32_t count,
         segment_retire(segment);
         /* Retention goes on after a failure: it may be making room. */
         if (!err || !newest_first) {
-            enum err renamed = log_unname(log, segment->base, err ? NULL : why);
+            enum err renamed = log_unname(log, segment, err ? NULL : why);
 
             err = err ? err : renamed;
         }

@@ -506,7 +506,7 @@ static bool log_repair_may_lack_epoch(struct log *log, int64_t offset)
     int32_t epoch;
     int64_t end;
 
-    log_epoch_end(log, log_epoch_of(log, offset), &epoch, &end);
+    log_epoch_end(log, log_local_epoch_of(log, offset), &epoch, &end);
     return log->config.compact || log_damage_in(log, end - 1, end, &own);
 }
 

@@ -180,7 +180,8 @@ static enum err repair_run_write_empty(struct repair_run *run, int64_t from,
     for (from = MAX(from, run->low); !err && from < to; from = run->low) {
         struct batch_header h = {.base_offset = from,
                                  .bytes = BATCH_HEADER_BYTES,
-                                 .leader_epoch = log_epoch_of(run->log, from),
+                                 .leader_epoch =
+                                     log_local_epoch_of(run->log, from),
                                  .producer_id = -1,
                                  .producer_epoch = -1,
                                  .base_sequence = -1};
@@ -267,7 +268,7 @@ static enum err repair_run_write_markers(struct repair_run *run, int64_t from,
         if (run->txns.is_crowded && i + 1 == count) {
             marker.coordinator_epoch = MARKER_STAND_IN_CROWDED;
         }
-        h.leader_epoch = log_epoch_of(run->log, h.base_offset);
+        h.leader_epoch = log_local_epoch_of(run->log, h.base_offset);
         repair_txns_stand_in(&it->txn, marker, &h, batch);
         err = repair_run_write_empty(run, from, h.base_offset, false, why);
         err = err ? err : repair_run_write(run, &h, batch, false, why);
@@ -452,7 +453,7 @@ static enum err repair_run_parse(const struct repair_run *run,
                        "the piece of offsets %lld to %lld has a bad batch",
                        (long long)piece->from, (long long)piece->to - 1);
     }
-    epoch = log_epoch_of(run->log, MAX(h->base_offset, piece->from));
+    epoch = log_local_epoch_of(run->log, MAX(h->base_offset, piece->from));
     if (epoch >= 0 && h->leader_epoch != -1 && h->leader_epoch != epoch) {
         return why_set(why, ERR_CORRUPT,
                        "offset %lld has leader epoch %d there and %d here",

@@ -76,7 +76,7 @@ bool log_space_note_config(struct log *log, const struct log_config *config)
         log_space_is_lower(old->retention_bytes, config->retention_bytes);
 
     if (!config->retain || (old->retain && !is_lower)) {
-        return false;
+        return log_tiered_end(log) >= 0;
     }
     log->hurries_until_ms = env_now_ms(log->env) + LOG_SPACE_HURRY_MS;
     if (is_lower) {

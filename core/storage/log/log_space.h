@@ -26,7 +26,8 @@ int64_t log_space_for_copies(const struct log *log);
 /* Owner loop, before log_raise_start(). */
 void log_space_note_trim(struct log *log, int64_t offset);
 /* Owner loop, before log_configure(). Returns whether the config lowers the
- * retention or switches it on, which should then run at once. */
+ * retention or switches it on, which should then run at once. For a tiered log,
+ * any config does. */
 bool log_space_note_config(struct log *log, const struct log_config *config);
 /* Owner loop. Whether one of the two has asked for space a moment ago. */
 bool log_space_is_wanted(const struct log *log);

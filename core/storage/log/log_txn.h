@@ -47,10 +47,10 @@ uint64_t log_stable_bytes(struct log *log, int64_t offset, uint64_t limit);
 
 /* Any loop within one turn, or any thread with a pin. Adds the aborted
  * transactions that overlap [from, to) to `out`, in the order of their markers.
- * The list is complete if `to` is not above a log_stable_end() that was read
- * before. A log without aborts at or above `from` costs one load.
- * Errors (fail the read, the list is not complete): ERR_DAMAGED (an index is
- * being rebuilt), ERR_LIMIT, ERR_DISK. */
+ * The list is complete if `from` is on this disk, and `to` is not above a
+ * log_stable_end() that was read before. A log without aborts at or above
+ * `from` costs one load. Errors (fail the read, the list is not complete):
+ * ERR_DAMAGED (an index is being rebuilt), ERR_LIMIT, ERR_DISK. */
 MUST_USE enum err log_find_aborted(struct log *log, int64_t from, int64_t to,
                                    struct aborted_list *out);
 

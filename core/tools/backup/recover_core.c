@@ -326,10 +326,14 @@ static void rewrite_put(struct draft *draft, int32_t index,
                         struct topic_partition p)
 {
     p.partition_epoch = draft->partitions[index].partition_epoch + 1;
+    p.tier = draft->partitions[index].tier;
+    if (p.tier != NULL) {
+        p.start = draft->partitions[index].start;
+    }
     draft->partitions[index] = p;
     if (draft->lanes != NULL) {
         p.partition_epoch = draft->journals[index].partition_epoch + 1;
-        draft->journals[index] = p;
+        draft->journals[index] = topic_partition_untiered(&p);
     }
 }
 

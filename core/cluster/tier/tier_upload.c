@@ -1,0 +1,359 @@
+/* tier_upload.c - one upload, from the log to a stored object.
+ *
+ * 1. A reader thread verifies the batches, and makes the row and the trailer.
+ * 2. begin_upload gives the object its name.
+ * 3. A store thread reads `owner`, and sends the bytes. It checks each block
+ *    again. Retries keep the name and the bytes.
+ * 4. finish_upload.
+ *
+ * From step 2 on, the upload has only open files, so the log may close. */
+#include "cluster/tier/tier_private.h"
+
+#include "base/array.h"
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "storage/log/log_job.h"
+#include "storage/log/log_txn.h"
+
+struct tier_upload {
+    struct duty *duty;
+    struct tier *tier;
+    const struct tier_object *stored; /* NULL, unless it is uploaded again */
+    struct store_failure found;       /* why it is */
+    struct object_draft draft;
+    struct log_range *ranges; /* its batches, one range for each segment */
+    uint32_t ranges_count;
+    int64_t file_ms;
+    struct log_job scan;
+    struct log_batches batches;
+    struct store_job put;
+    struct store_body body;
+    uint8_t *block;
+    struct owner own;
+    bool is_unreadable; /* on this disk, so a retry would not help */
+    enum err err;
+    struct store_failure failure;
+};
+
+const struct object_draft *upload_draft(const struct tier_upload *upload)
+{
+    return &upload->draft;
+}
+
+void upload_free(struct tier_upload *upload)
+{
+    if (upload == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < upload->ranges_count; i++) {
+        log_range_unpin(&upload->ranges[i]);
+    }
+    sorted_list_item_unref(upload->stored);
+    object_fini(&upload->draft);
+    mem_free(upload->ranges);
+    mem_free(upload->block);
+    mem_free(upload);
+}
+
+/* ---- on a reader thread ---- */
+
+/* A new object ends with its segment. One that another replica has made may
+ * span several. */
+static bool upload_take(struct log_batches *batches,
+                        const struct batch_header *header, const uint8_t *batch,
+                        const struct log_range *place)
+{
+    struct tier_upload *upload =
+        container_of(batches, struct tier_upload, batches);
+    struct log_range *last = upload->ranges_count == 0
+                                 ? NULL
+                                 : &upload->ranges[upload->ranges_count - 1];
+    bool follows = last != NULL && last->pin == place->pin &&
+                   last->position + last->bytes == place->position;
+
+    if (upload->tier->is_stopped ||
+        (last != NULL && !follows && upload->stored == NULL) ||
+        !object_add(&upload->draft, header, batch)) {
+        return false;
+    }
+    if (follows) {
+        last->bytes += place->bytes;
+    } else {
+        log_range_pin(place);
+        *ARRAY_PUSH_LEAN(NULL, upload->ranges, upload->ranges_count) = *place;
+        upload->file_ms = batches->segment_ms;
+    }
+    return true;
+}
+
+/* The batches before some damage still make an object. */
+static void upload_scan(struct log_job *job)
+{
+    struct tier_upload *upload = container_of(job, struct tier_upload, scan);
+    const struct tier_object *row = upload->draft.row;
+    struct why *why = &upload->failure.why;
+
+    upload->err = log_walk_batches(job->log, &upload->batches, why);
+    if (row->bytes == 0 || (upload->err && upload->err != ERR_DAMAGED)) {
+        return;
+    }
+    upload->err = log_find_aborted(job->log, row->first_offset, row->end_offset,
+                                   &upload->draft.trailer.aborted);
+    if (upload->err) {
+        (void)why_set(why, upload->err,
+                      "could not read its index of aborted transactions");
+    } else {
+        object_finish(&upload->draft, upload->file_ms);
+    }
+}
+
+/* ---- on a store thread ---- */
+
+static enum err upload_read_block(struct tier_upload *upload,
+                                  const struct trailer_block *block,
+                                  struct why *why)
+{
+    uint64_t skip = block->position;
+    uint32_t filled = 0;
+    enum err err = ERR_NONE;
+
+    mem_free(upload->block);
+    upload->block = mem_alloc(block->bytes);
+    for (uint32_t i = 0; !err && filled < block->bytes; i++) {
+        struct log_range part = upload->ranges[i];
+        uint32_t skipped = (uint32_t)MIN(skip, part.bytes);
+
+        skip -= skipped;
+        part.position += skipped;
+        part.bytes = MIN(part.bytes - skipped, block->bytes - filled);
+        err = log_range_read(&part, upload->block + filled, why);
+        filled += part.bytes;
+    }
+    if (!err && crc32c(0, upload->block, block->bytes) != block->crc) {
+        err = why_set(why, ERR_DAMAGED, "a segment has changed meanwhile");
+    }
+    upload->is_unreadable = err != ERR_NONE;
+    return err;
+}
+
+static enum err upload_read(struct store_body *body, uint64_t position,
+                            struct str *out, struct why *why)
+{
+    struct tier_upload *upload = container_of(body, struct tier_upload, body);
+    const struct object_draft *draft = &upload->draft;
+    const struct trailer_block *block = draft->trailer.blocks;
+    enum err err;
+
+    if (position >= (uint64_t)draft->row->bytes) {
+        size_t skip = (size_t)(position - (uint64_t)draft->row->bytes);
+
+        *out = str_sub(draft->encoded.ptr + skip, draft->encoded.len - skip);
+        return ERR_NONE;
+    }
+    while (position >= (uint64_t)block->position + block->bytes) {
+        block++;
+    }
+    err = upload_read_block(upload, block, why);
+    position -= block->position;
+    *out = str_sub(upload->block + position, block->bytes - position);
+    return err;
+}
+
+static void upload_put(struct store_job *job, struct store_client *client)
+{
+    struct tier_upload *upload = container_of(job, struct tier_upload, put);
+    const struct tier_object *row = upload->draft.row;
+    char name[TIER_NAME_BYTES];
+
+    upload->body =
+        (struct store_body){.bytes = (uint64_t)row->bytes + row->trailer_bytes,
+                            .read = upload_read};
+    upload->err = ERR_DISK;
+    if (tier_ask_owner(upload->tier, client, &upload->own, &upload->failure) ==
+        TIER_OWNED) {
+        upload->err = store_put(client, tier_object_name(row, name),
+                                &upload->body, &upload->failure);
+        (void)tier_count(upload->tier, TIER_PUT, upload->err,
+                         upload->body.bytes);
+    }
+}
+
+/* ---- on the control loop ---- */
+
+/* Logs only the first of a series of failures. */
+static void upload_fail(struct duty *duty)
+{
+    const struct tier_upload *upload = duty->upload;
+    const struct tier_object *row = upload->draft.row;
+
+    if (upload->stored != NULL) {
+        tier_note_damage(upload->tier, upload->stored, TIER_TRAILER,
+                         &upload->found);
+    } else if (upload->err && duty->pause_ms == 0 && duty_topic(duty) != NULL &&
+               duty_topic(duty)->partitions[row->partition].tier->tiered_end ==
+                   row->first_offset) {
+        trace_gated(&upload->tier->warnings, env_now_ms(upload->tier->env), 5,
+                    "partition \"%s-%d\": uploads wait at offset %lld: %s",
+                    row->topic, (int)row->partition,
+                    (long long)row->first_offset, upload->failure.why.text);
+    }
+    duty_end(duty, false);
+}
+
+/* The partition's `uploading` row, if it is that of this upload. */
+static const struct tier_object *upload_find_row(const struct duty *duty)
+{
+    const struct tier_object *own = duty->upload->draft.row;
+    const struct topic *topic = duty_topic(duty);
+    const struct tier_object *row =
+        topic == NULL ? NULL : topic->partitions[own->partition].tier->upload;
+
+    return row != NULL && row->random == own->random ? row : NULL;
+}
+
+static void upload_finish(struct duty *duty);
+
+static void upload_finished(struct duty *duty)
+{
+    if (upload_find_row(duty) == NULL) {
+        duty_end(duty, true);
+    } else {
+        duty_pause(duty, upload_finish);
+    }
+}
+
+static void upload_finish(struct duty *duty)
+{
+    duty_send(duty, COMMAND_FINISH_UPLOAD, upload_finished);
+}
+
+static void upload_send(struct duty *duty)
+{
+    struct tier_upload *upload = duty->upload;
+    const struct tier_object *row =
+        upload->stored != NULL ? upload->stored : upload_find_row(duty);
+
+    if (row == NULL ||
+        (upload->stored == NULL &&
+         !wish_uploads(&duty->task->wish, duty_topic(duty), row->partition))) {
+        duty_end(duty, false);
+    } else if (upload->tier->standing != TIER_OWNED && upload->stored == NULL) {
+        duty->pause_ms = 0; /* it asks no store, so it may look often */
+        duty_pause(duty, upload_send);
+    } else {
+        upload->draft.row->index = row->index;
+        upload->own = tier_own(upload->tier);
+        store_pool_submit(upload->tier->writers, &upload->put);
+    }
+}
+
+/* The duty pauses even after a success, in case the store loses it again. */
+static void upload_sent_again(struct duty *duty)
+{
+    const struct tier_upload *upload = duty->upload;
+    char name[TIER_NAME_BYTES];
+
+    if (!upload->err) {
+        trace(TRACE_WARN,
+              "partition \"%s-%d\": uploaded \"%s\" again, because %s",
+              upload->stored->topic, (int)upload->stored->partition,
+              tier_object_name(upload->stored, name), upload->found.why.text);
+    }
+    duty_end(duty, false);
+}
+
+static void upload_sent(struct store_job *job)
+{
+    struct tier_upload *upload = container_of(job, struct tier_upload, put);
+    struct duty *duty = upload->duty;
+
+    if (upload->tier->is_stopped) {
+        return;
+    }
+    if (upload->is_unreadable) {
+        upload_fail(duty);
+        return;
+    }
+    tier_note_result(upload->tier, TIER_PUT,
+                     upload->err ? &upload->failure : NULL);
+    if (upload->stored != NULL) {
+        upload_sent_again(duty);
+    } else if (upload->err) {
+        duty_pause(duty, upload_send);
+    } else {
+        upload_finish(duty);
+    }
+}
+
+static void upload_scanned(struct log_job *job)
+{
+    struct tier_upload *upload = container_of(job, struct tier_upload, scan);
+
+    if (upload->tier->is_stopped) {
+        return;
+    }
+    if (upload->err || upload->draft.row->bytes == 0 ||
+        (upload->stored != NULL &&
+         !object_equals(&upload->draft, upload->stored))) {
+        upload_fail(upload->duty);
+    } else if (upload->stored != NULL) {
+        upload_send(upload->duty);
+    } else {
+        duty_send(upload->duty, COMMAND_BEGIN_UPLOAD, upload_send);
+    }
+}
+
+/* NULL: the log is not open, and the duty has ended. */
+static struct tier_upload *upload_new(struct duty *duty, int64_t from,
+                                      int64_t to)
+{
+    struct log *log = duty_log(duty);
+    struct tier_upload *upload;
+
+    if (log == NULL) {
+        duty_end(duty, false);
+        return NULL;
+    }
+    upload = duty->upload = MEM_NEW(struct tier_upload);
+    upload->duty = duty;
+    upload->tier = duty->task->tier;
+    upload->batches =
+        (struct log_batches){.from = from, .to = to, .each = upload_take};
+    upload->scan = (struct log_job){
+        .log = log, .run = upload_scan, .done = upload_scanned};
+    upload->put = (struct store_job){.run = upload_put, .done = upload_sent};
+    return upload;
+}
+
+void upload_start(struct duty *duty)
+{
+    const struct tier_task *task = duty->task;
+    const struct topic *topic = duty_topic(duty);
+    const struct tier_partition *objects =
+        topic->partitions[task->key.partition].tier;
+    struct tier_object place = {.topic_id = task->key.topic_id,
+                                .partition = task->key.partition,
+                                .first_offset = objects->tiered_end};
+    struct tier_upload *upload =
+        upload_new(duty, objects->tiered_end, task->wish.upload_end);
+
+    if (upload != NULL) {
+        env_random(task->tier->env, &place.random, sizeof(place.random));
+        object_begin(&upload->draft, &place, topic->name, objects);
+        log_job_submit(&upload->scan);
+    }
+}
+
+void upload_again(struct duty *duty, const struct tier_object *stored,
+                  const struct store_failure *found)
+{
+    struct tier_upload *upload =
+        upload_new(duty, stored->first_offset, stored->end_offset);
+
+    if (upload != NULL) {
+        upload->stored = sorted_list_item_ref(stored);
+        upload->found = *found;
+        object_begin(&upload->draft, stored, str_of(stored->topic), NULL);
+        log_job_submit(&upload->scan);
+    }
+}

@@ -1,0 +1,80 @@
+/* wish_core.c - see wish_core.h. */
+#include "cluster/tier/wish_core.h"
+
+bool wish_is_met(const struct tier_wish *wish,
+                 const struct topic_partition *partition)
+{
+    int64_t start =
+        MAX(MAX(wish->expired_end, wish->damage_end), wish->own_start);
+
+    return partition->tier == NULL
+               ? wish->upload_end == 0
+               : wish->upload_end <= partition->tier->tiered_end &&
+                     start <= partition->start.offset;
+}
+
+/* While two histories wait for an operator, neither goes to the store, and no
+ * replica gives up records for it. */
+static bool wish_may_tier(const struct topic *topic, int32_t index)
+{
+    return topic->settings.is_tiered &&
+           topic->partitions[index].conflicting_count == 0;
+}
+
+bool wish_uploads(const struct tier_wish *wish, const struct topic *topic,
+                  int32_t index)
+{
+    return wish_may_tier(topic, index) && !topic->settings.pauses_uploads &&
+           wish->upload_end > topic->partitions[index].tier->tiered_end;
+}
+
+int64_t wish_checked_start(const struct tier_wish *wish,
+                           const struct topic *topic, int32_t index)
+{
+    const struct topic_partition *p = &topic->partitions[index];
+    int32_t first = tier_partition_seek(p->tier, p->start.offset);
+    int64_t start = 0;
+
+    for (int32_t i = first;
+         wish_may_tier(topic, index) && i < first + WISH_OBJECTS_MAX; i++) {
+        const struct tier_object *object = tier_partition_at(p->tier, i);
+
+        if (object == NULL ||
+            (object->end_offset > wish->expired_end &&
+             MAX(object->first_offset, p->start.offset) >= wish->damage_end)) {
+            break;
+        }
+        start = object->end_offset;
+    }
+    return start;
+}
+
+int64_t wish_needed_start(const struct tier_wish *wish,
+                          const struct topic_partition *partition)
+{
+    int64_t start = MIN(wish->own_start, partition->tier->tiered_end);
+
+    return start > partition->start.offset ? start : 0;
+}
+
+/* Two logs that share an epoch at an offset are equal up to there. */
+int64_t wish_find_fork(const struct lead_log *log,
+                       const struct tier_partition *tier)
+{
+    int64_t known_from =
+        MAX(MAX(log->start, log->guessed_end), tier->log_start);
+    int64_t fork = -1;
+
+    for (int64_t last = MIN(log->end, tier->tiered_end) - 1; last >= known_from;
+         last = fork - 1) {
+        const struct tier_object *object = tier_partition_find(tier, last);
+        int32_t epoch = log->epoch_of(log->arg, last);
+
+        if (epoch < 0 || object->leader_epoch < 0 ||
+            epoch == object->leader_epoch) {
+            break;
+        }
+        fork = MAX(object->first_offset, log->start);
+    }
+    return fork;
+}

@@ -1,0 +1,49 @@
+/* wish_core.h - what a leader wants done for a tiered partition, and which part
+ * of that is due. Pure. */
+#ifndef TIER_WISH_CORE_H
+#define TIER_WISH_CORE_H
+
+#include "metadata/model/topic_core.h"
+
+/* A raise_local checks so many objects at most. */
+enum { WISH_OBJECTS_MAX = 64 };
+
+/* An offset of 0 asks for nothing. */
+struct tier_wish {
+    int32_t leader_epoch;
+    int64_t upload_end;  /* log_upload_end() */
+    int64_t expired_end; /* log_local_expired_end() */
+    int64_t damage_end;  /* no replica can repair some offsets below it */
+    int64_t own_start;   /* the leader's log begins here */
+};
+
+/* Whether the partition has nothing that the wish still waits for. */
+bool wish_is_met(const struct tier_wish *wish,
+                 const struct topic_partition *partition);
+/* These three take a tiered partition. */
+bool wish_uploads(const struct tier_wish *wish, const struct topic *topic,
+                  int32_t index);
+/* The local start for local retention and repair, once the store is checked.
+ * It is the end of an object, so that a missing one is still whole on the
+ * disks. 0: none is due. */
+int64_t wish_checked_start(const struct tier_wish *wish,
+                           const struct topic *topic, int32_t index);
+/* The local start that a leader needs which lacks stored records; 0: none. */
+int64_t wish_needed_start(const struct tier_wish *wish,
+                          const struct topic_partition *partition);
+
+/* A replica's log, as it is about to lead. */
+struct lead_log {
+    int64_t start;
+    int64_t end;
+    int64_t guessed_end; /* see log_guessed_end() */
+    int32_t (*epoch_of)(const void *arg, int64_t offset); /* -1: unknown */
+    const void *arg;
+};
+
+/* The offset from which its records differ from the stored ones, or may differ;
+ * -1: they do not. */
+int64_t wish_find_fork(const struct lead_log *log,
+                       const struct tier_partition *tier);
+
+#endif
