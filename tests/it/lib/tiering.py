@@ -18,10 +18,12 @@ def folder_store(folder, **more):
 
 
 def stored_rows(data, query, *args):
-    """Rows of the meta.db in this data folder."""
+    """Rows of the meta.db in this data folder; none while a new broker has yet
+    to write its tables."""
     with contextlib.closing(sqlite3.connect(
             f"file:{data}/meta.db?mode=ro", uri=True)) as db:
-        return db.execute(query, args).fetchall()
+        level, = db.execute("pragma user_version").fetchone()
+        return db.execute(query, args).fetchall() if level >= 11 else []
 
 
 def starts(data, topic, partition=0):
