@@ -39,6 +39,7 @@ import security
 import sizing
 import slow_disk
 import splitting
+import tiers
 import transactions
 import validators
 import verdicts
@@ -83,6 +84,10 @@ CASES = {
     "joins": joins.run,
     "queues": queues.run,
     "mirror": mirror.run,
+    "tier_beside": tiers.run_beside,
+    "tier_reads": tiers.run_reads,
+    "tier_cache": tiers.run_cache,
+    "tier_objects": tiers.run_objects,
     "schemas": schemas.run,
     "assignors": assignors.run,
     "group_join": group_join.run,

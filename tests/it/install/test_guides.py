@@ -29,7 +29,7 @@ WITHOUT_LOGIN = [
         "README", "PARTITIONERS", "SERIALIZERS", "DEAD-LETTERS", "FORMATS",
         "ASSIGNORS", "ROUTERS", "TESTING")),
     *docs("views", "pipelines", "queues", "schemas", "monitoring", "alerts",
-          "console", "operating", "recovery", "backup")]
+          "console", "operating", "recovery", "backup", "tiered-storage")]
 WITH_LOGIN = docs("security", "view-rights", "login", "rights", "remote",
                   "audit", "quotas")
 # These need other machines, so only their configs are checked.
@@ -50,7 +50,7 @@ class Newcomer(Reader):
             text = re.sub(rf"^#+ {title}\n.*?(?=^##)", "", text,
                           flags=re.S | re.M)
         name = path.removesuffix(".md").removeprefix("core/docs/")
-        getattr(self, f"read_{name}", self.follow)(text)
+        getattr(self, f"read_{name}".replace("-", "_"), self.follow)(text)
 
     def restart_with(self, block: str) -> None:
         self.save(block)
@@ -64,6 +64,11 @@ class Newcomer(Reader):
 
     def read_monitoring(self, text: str) -> None:
         self.restart_with(*blocks(text, "lua"))
+
+    def read_tiered_storage(self, text: str) -> None:
+        self.run(*blocks(text, "sh"))
+        self.restart_with(blocks(text, "lua")[0])
+        self.follow(text[text.index("```console"):])
 
     def read_views(self, text: str) -> None:
         self.follow(text)
