@@ -1,4 +1,5 @@
 """Tiered partitions on three brokers: failovers, new disks and elections."""
+import contextlib
 import shutil
 
 import pytest
@@ -133,8 +134,25 @@ def test_a_leader_that_lacks_stored_records_goes_on_behind_them(tiered):
     fill(tiered, 200, 220)
     assert tiered.read("t") == numbered(220)
     tiered.start().wait_in_sync("t")
-    assert starts(tiered[3].data, "t") == (0, 200, 200)
+    until("the local start has risen",
+          lambda: starts(tiered[3].data, "t") == (0, 200, 200))
     elect(tiered, 1)
+    assert tiered.read("t") == numbered(220)
+
+
+def test_the_others_keep_those_records_until_the_store_is_checked(
+        tiered, store):
+    def write():
+        fill(tiered, 50, 250)
+        await_uploaded(tiered, 200)
+        stack.enter_context(tiering.away(store))
+    with contextlib.ExitStack() as stack:
+        fall_behind(tiered, write)
+        fill(tiered, 200, 220)
+        tiered.start().wait_in_sync("t")
+        assert starts(tiered[1].data, "t") == (0, 0, 200)
+        assert tiered[1].on_disk("t")[0][0] == 0
+    await_offloaded(tiered[1].data, "t", 200)
     assert tiered.read("t") == numbered(220)
 
 

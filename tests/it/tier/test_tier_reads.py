@@ -1,6 +1,7 @@
 """Clients read and search the records that only the store has."""
 import pathlib
 import random
+import subprocess
 
 import pytest
 
@@ -233,6 +234,25 @@ def test_a_hanging_store_holds_up_neither_other_readers_nor_a_stop(
             s3.heal()
 
 
+@pytest.mark.slow
+def test_a_busy_store_is_not_away(start_broker):
+    """The loads that wait take longer than the store may be silent."""
+    with S3Mock() as s3:
+        broker = start_broker(**s3.settings(),
+                              **{"storage.retention_check": "200ms"})
+        with Connection(broker.bootstrap) as raw:
+            calls.create(raw, "t", 120, **TIERED)
+            for partition in range(120):
+                fill(raw, "t", 0, 10, partition)
+            for partition in range(120):
+                await_offloaded(broker.dir(), "t", 10, partition)
+        s3.delay = 2
+        assert len(subprocess.check_output(
+            ["kcat", "-b", broker.bootstrap, "-C", "-t", "t", "-e", "-q", "-f",
+             "%o "], timeout=200).split()) == 1200
+        assert "is away" not in broker.log()
+
+
 def test_a_small_cache_loads_each_byte_about_once(start_broker):
     """Redpanda's pull request 7193"""
     count = 12
@@ -245,7 +265,8 @@ def test_a_small_cache_loads_each_byte_about_once(start_broker):
                 fill(raw, "t", 0, 200, index)
             for index in range(count):
                 await_offloaded(broker.dir(), "t", 200, index)
-            places, before = dict.fromkeys(range(count), 0), s3.counts["bytes_out"]
+            places = dict.fromkeys(range(count), 0)
+            before = s3.counts["bytes_out"]
 
             def has_all():
                 answer = raw.call(

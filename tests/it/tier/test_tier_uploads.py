@@ -136,6 +136,23 @@ def test_retention_by_size_counts_each_record_once(start):
     assert len(one.files()) >= len(object_names(one.data, "t")) == 4
 
 
+def test_dropped_objects_of_a_segment_count_for_nothing(start):
+    """Each restart ends an object, and the fourth one cannot be uploaded."""
+    with S3Mock() as s3:
+        one = start(**s3.settings())
+        calls.create(one.raw, "t", **KEPT | {"segment.bytes": "4050000"})
+        s3.fail("slow-down", method="PUT", match=f"/t-0/{300:020}-")
+        for first in 0, 100, 200:
+            fill(one.raw, "t", first, first + 100)
+            one.restart()
+        fill(one.raw, "t", 300, 410)
+        one.await_uploaded("t", 300)
+        alter(one.raw, "t", "retention.bytes", "2500000")
+        until(lambda: starts(one.data, "t")[0] > 0)
+        time.sleep(1)  # five rounds of retention
+        assert starts(one.data, "t") == (100, 100, 300)
+
+
 def test_failed_uploads_keep_their_name_and_count_for_nothing(start):
     """KAFKA-17062"""
     with S3Mock() as s3:

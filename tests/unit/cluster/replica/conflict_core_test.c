@@ -254,6 +254,37 @@ static void an_unproven_leader_hands_over_to_a_longer_log(void **unused)
     cuts(STEP_TRUNCATE, 20, 20);
 }
 
+/* The store has the offsets up to 24, so the leader's log begins behind them.
+ */
+static void skip_objects(void)
+{
+    tear_down(NULL);
+    side_open(&leader, 1, 25);
+    side_open(&follower, 2, 30);
+    epochs_fini(&leader.epochs);
+    leader.epochs = (struct epochs){0};
+    (void)epochs_assign(&leader.epochs, EPOCH, 25);
+    leader.log.start = 25;
+    leader.core.history_start = 0;
+    assign();
+}
+
+static void a_leader_that_has_skipped_objects_gives_way(void **unused)
+{
+    skip_objects();
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_STALE, 25, 30);
+}
+
+static void a_leader_that_has_skipped_objects_hands_over(void **unused)
+{
+    skip_objects();
+    follower.core.high_watermark = 15;
+    leader.core.is_unproven = true;
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_SHORTER, 25, 30);
+}
+
 static void the_longer_log_may_end_in_a_later_epoch(void **unused)
 {
     follower.core.high_watermark = 15;
@@ -300,6 +331,8 @@ int main(void)
         TEST(the_follower_refuses_a_leader_that_does_not_check),
         TEST(a_leader_that_forgot_its_own_records_cuts_its_tail),
         TEST(an_unproven_leader_hands_over_to_a_longer_log),
+        TEST(a_leader_that_has_skipped_objects_gives_way),
+        TEST(a_leader_that_has_skipped_objects_hands_over),
         TEST(the_longer_log_may_end_in_a_later_epoch),
     };
 
