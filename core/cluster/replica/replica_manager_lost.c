@@ -74,6 +74,7 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
 {
     const char *name =
         topic->name.ptr + (topic->is_lanes ? TOPIC_LANES_PREFIX_BYTES : 0);
+    bool is_stored = tier_has_objects(topic->partitions[lost->key.index].tier);
     bool is_alone = topic->partitions[lost->key.index].replicas_count == 1;
     time_t seconds = (time_t)(lost->found_at_ms / 1000);
     char when[32] = "this start";
@@ -92,14 +93,15 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
             "again %s",
             topic->is_lanes ? "the journal of " : "", name, lost->key.index,
             when,
-            lost->end_offset > 0
+            is_stored ? ", except those in the store"
+            : lost->end_offset > 0
                 ? arena_printf(arena, " (at least offsets 0 to %lld)",
                                (long long)lost->end_offset - 1)
                       .ptr
                 : "",
             is_alone ? "the folder of its only replica was missing"
                      : "its folder was missing, no replica supplied them",
-            topic->partitions[lost->key.index].start.offset > 0
+            is_stored || topic->partitions[lost->key.index].start.offset > 0
                 ? "without them"
                 : "at offset 0"),
         .remedy = arena_printf(
@@ -157,7 +159,10 @@ static enum err lost_store(const struct local_topic *local, struct lost_key key,
                    ? NAMES_EMPTIED
                    : NAMES_LOST);
     bytes_put_i64(bytes, env_wall_ms(manager->env));
-    bytes_put_i64(bytes + sizeof(int64_t), lost_known_end(manager, key));
+    bytes_put_i64(bytes + sizeof(int64_t),
+                  tier_has_objects(local->topic->partitions[key.index].tier)
+                      ? 0
+                      : lost_known_end(manager, key));
     return err ? err
                : disk_replace(manager->env->disk, path, bytes, sizeof(bytes),
                               why);
@@ -280,8 +285,11 @@ void replica_manager_review_lost(struct local_topic *local, int32_t partition)
     if (lost == NULL || !lost->is_pending || replica == NULL) {
         return;
     }
+    /* An empty leader begins behind the objects, with their markers. */
     is_empty = log_end_offset(replica_log(replica)) <=
-               MAX(p->start.offset, (int64_t)0);
+               (p->leader == self && tier_has_objects(p->tier)
+                    ? p->tier->tiered_end + p->tier->spans_count
+                    : MAX(p->start.offset, (int64_t)0));
     if (!is_empty || broker_ids_have(p->isr, p->isr_count, self)) {
         lost_decide(local, lost, is_empty && p->leader == self);
     }
