@@ -81,6 +81,8 @@ struct plan_loss {
     } most_held;       /* the largest of those files */
     bool may_be_fewer; /* not all records were read */
     bool may_be_more;
+    /* Of the brokers; null: the store has none of these records. */
+    struct str keep_deleted;
     int32_t unknown_partitions; /* without a leader that answers */
     struct plan_unread *groups; /* the most records first */
     size_t groups_count;

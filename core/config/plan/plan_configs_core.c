@@ -265,6 +265,22 @@ static enum err plan_check_level(const struct plan_work *work,
                      wanted, work->input->state->schema_version, why);
 }
 
+/* Only the brokers know whether they have a store: see plan_tier.c. */
+static enum err plan_check_tiering(const struct plan_work *work,
+                                   const struct topic *topic,
+                                   const struct topic_settings *after,
+                                   struct why *why)
+{
+    struct topic_tiering tiering = {.level = work->input->state->schema_version,
+                                    .has_store = true,
+                                    .was_tiered = topic != NULL &&
+                                                  topic->settings.is_tiered};
+
+    return work->input->is_for_broker
+               ? ERR_NONE
+               : topic_settings_check_tiering(after, tiering, why);
+}
+
 bool plan_compare_configs(struct plan_work *work,
                           const struct settings_topic *wanted,
                           const struct topic *topic,
@@ -284,6 +300,7 @@ bool plan_compare_configs(struct plan_work *work,
     if ((topic == NULL || count > 0) &&
         (plan_settle(work, wanted, topic, after, &why) ||
          plan_check_level(work, wanted, &why) ||
+         plan_check_tiering(work, topic, after, &why) ||
          plan_check_order(work, configs, count, &why))) {
         plan_add_topic(work, PLAN_ERROR, wanted, topic, "config")->why =
             arena_printf(work->arena, "%s", why.text);

@@ -252,6 +252,12 @@ static struct str warnings_loss_text(const struct plan_item *item,
         item->kind == PLAN_DELETE ? "" : plan_loss_time_text(loss, arena),
         plan_unread_text(loss, arena), warnings_space_text(loss, arena));
 
+    if (!str_is_null(loss->keep_deleted)) {
+        text = arena_printf(
+            arena,
+            "%s; the store drops their objects after tier.keep_deleted (%s)",
+            text.ptr, loss->keep_deleted.ptr);
+    }
     if (loss->unknown_partitions > 0) {
         return arena_printf(arena, "%s; %d partition%s could not be read",
                             text.ptr, (int)loss->unknown_partitions,

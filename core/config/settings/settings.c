@@ -235,6 +235,7 @@ static void settings_check(struct settings_work *work)
     settings_check_cluster(work);
     settings_check_replication(work);
     settings_check_topics(work);
+    settings_add_temporary_store(work);
     settings_check_views(work);
     settings_check_pipelines(work);
     settings_check_schemas(work);

@@ -515,6 +515,9 @@ void settings_check_mirrors(struct settings_work *work);
 
 /* settings_tier.c; after the data folder is checked. */
 void settings_check_tier(struct settings_work *work);
+/* After the topics: if a temporary broker has tiered ones and no store, it gets
+ * one in its data folder. */
+void settings_add_temporary_store(struct settings_work *work);
 
 /* settings_defaults.c: after settings_keep_origins(). */
 void settings_gather_defaults(struct settings_work *work);

@@ -34,10 +34,11 @@ static void settings_drop_tier(struct settings_work *work)
         }
     }
     if (has_tier) {
-        complaint_add(&work->warnings,
-                      (struct value_place){work->input->config_path, 0}, NULL,
-                      "a temporary broker ignores the table tier; give it a "
-                      "store of its own with --set tier.folder=FOLDER");
+        complaint_add(
+            &work->warnings, (struct value_place){work->input->config_path, 0},
+            NULL,
+            "a temporary broker ignores the table tier; declared "
+            "topics tier to its data folder, or to --set tier.folder=FOLDER");
     }
 }
 

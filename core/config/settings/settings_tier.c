@@ -326,3 +326,31 @@ void settings_check_tier(struct settings_work *work)
     }
     tier->is_set = store->folder != NULL || store->url != NULL;
 }
+
+void settings_add_temporary_store(struct settings_work *work)
+{
+    struct settings *out = work->out;
+    struct topic_settings topic = {0};
+
+    if (!out->is_temporary || out->tier.is_set) {
+        return;
+    }
+    for (size_t i = 0; i < out->topic_count && !topic.is_tiered; i++) {
+        struct str name = STR_LIT("remote.storage.enable");
+        const struct settings_config *config =
+            settings_find_config(&out->topics[i].configs, name);
+
+        if (config != NULL) {
+            (void)!topic_config_set(&topic, name, str_of(config->value), NULL);
+        }
+    }
+    if (topic.is_tiered) {
+        out->tier.is_set = true;
+        out->tier.store.folder =
+            arena_printf(&out->arena, "%s/store",
+                         tier_whole_path(work,
+                                         settings_given(work, "node.data_dir"),
+                                         out->node.data_dir, false))
+                .ptr;
+    }
+}

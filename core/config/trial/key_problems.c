@@ -136,14 +136,14 @@ static void table_read(const struct plan_look *look,
     struct arena arena = {0};
     struct peek peek = {.folder = plan_look_folder(look, used->topic,
                                                    reader->partition, &arena),
-                        .from = p->start,
+                        .from = p->local_start,
                         .to = p->stable_end,
                         .skips_aborted = true,
                         .bytes_max = (uint64_t)(TABLES_BYTES / shares),
                         .each = table_take,
                         .arg = reader};
 
-    reader->next_offset = p->start;
+    reader->next_offset = p->local_start;
     for (int end = 0; end < 2 && p->disk != NULL && peek.from < peek.to;
          end++) {
         reader->records_left = records;

@@ -224,8 +224,17 @@ static int64_t expiry_find_age(const struct plan_look *look,
             .skips_aborted = true,
             .each = expiry_take_time,
             .arg = &oldest_ms};
+        const struct tier_object *object =
+            peek.from < p->local_start
+                ? tier_partition_find(check->stored->partitions[i].tier,
+                                      peek.from)
+                : NULL;
 
-        if (peek.from < peek.to) { /* unreadable records do not count */
+        if (object != NULL) {
+            oldest_ms = MIN(oldest_ms, object->oldest_at_ms >= 0
+                                           ? object->oldest_at_ms
+                                           : object->newest_at_ms);
+        } else if (peek.from < peek.to) { /* unreadable records do not count */
             (void)!peek_records(p->nearest, &peek, NULL);
         }
         arena_reset(&arena);

@@ -126,6 +126,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
         }
         look_note_legacy_fields(look, &items[i]);
         plan_narrow_check(look, &items[i], arena);
+        plan_tier_check(look, &items[i], arena);
         plan_slips_warn(look, &items[i], arena);
     }
     plan_memory_warn(look, items, count, arena);

@@ -15,9 +15,10 @@ struct look_partition {
     /* For reading records: the asked broker's disk if it has the same records
      * as the leader, because that needs no requests. */
     struct disk *nearest;
-    int64_t start;      /* the first offset ... */
-    int64_t end;        /* ... and the one behind the last */
-    int64_t stable_end; /* the last stable offset */
+    int64_t start;       /* the first offset ... */
+    int64_t end;         /* ... and the one behind the last */
+    int64_t stable_end;  /* the last stable offset */
+    int64_t local_start; /* only the store has the records below it */
 };
 
 /* A topic, or one of its views, in which a group has offsets or members. */
@@ -40,14 +41,14 @@ struct look_topic {
     struct topic_settings after; /* of cleanup */
 };
 
-/* Its stored records, by the offsets. used: NULL has none. */
+/* Its records on the disks, by the offsets. used: NULL has none. */
 static inline int64_t plan_look_count_records(const struct look_topic *used)
 {
     int64_t count = 0;
 
     for (int32_t i = 0; used != NULL && i < used->topic->partitions_count;
          i++) {
-        count += used->partitions[i].end - used->partitions[i].start;
+        count += used->partitions[i].end - used->partitions[i].local_start;
     }
     return count;
 }
@@ -113,6 +114,8 @@ MUST_USE enum err plan_running_read(struct plan_look *look,
  * known. */
 int64_t plan_running_room_bytes(const struct plan_look *look,
                                 int32_t broker_id);
+/* A setting of the asked broker; null: it is not known. */
+struct str plan_running_value(const struct plan_look *look, const char *name);
 /* plan_memory.c: warns if the pipelines would need more than that. */
 void plan_memory_warn(const struct plan_look *look, struct plan_item *items,
                       size_t count, struct arena *arena);
@@ -145,6 +148,23 @@ void plan_space_count(const struct plan_look *look,
                       struct plan_loss *loss, struct arena *arena);
 /* Sorts the parts of a loss, and adds them up. */
 void plan_loss_sum(struct plan_loss *all, struct arena *arena);
+
+/* plan_tier.c: makes the item an error if it needs a store, and there is none.
+ */
+void plan_tier_check(const struct plan_look *look, struct plan_item *item,
+                     struct arena *arena);
+/* Warns if the item switches tiering on, or if its trial lacks records because
+ * only the store has them. used: NULL if the item has no trial. */
+void plan_tier_warn(const struct config_changes *changes,
+                    const struct look_topic *used, struct plan_item *item,
+                    struct arena *arena);
+/* The bytes of the objects that no disk has. */
+int64_t plan_tier_bytes(const struct topic_partition *p);
+/* The segments as the retention of a tiered log sees them: its objects, and
+ * then the local bytes above those. Without bases; in the arena. */
+struct peek_segments plan_tier_segments(const struct tier_partition *tier,
+                                        const struct peek_segments *local,
+                                        struct arena *arena);
 
 /* plan_keys.c: counts the keys that used->growth and used->partitioner would
  * move. So many topics share the limits of reading. */

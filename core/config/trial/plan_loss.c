@@ -3,11 +3,13 @@
  * Retention is computed with the broker's own rule, from the leader's segments.
  * Records beyond a new limit of age or size also count while they share a
  * segment with others. For compaction, the keys of the latest records are read.
+ * Records in the store are counted by the rows of their objects.
  */
 #include "config/trial/plan_look_private.h"
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "base/units.h"
 #include "storage/offline/peek.h"
 #include "storage/files/small_files.h"
 #include "base/memtext.h"
@@ -31,6 +33,7 @@ enum { LOSS_LEADER_PARTITIONS_MAX = 500 };
 /* The offsets that one partition would lose: a range, and a sorted list. */
 struct loss_job {
     const struct look_partition *log;
+    const struct tier_partition *tier; /* NULL: it is not tiered */
     struct disk *segments_disk;
     struct peek peek;
     int64_t records_max;
@@ -91,10 +94,17 @@ static bool loss_compacts_more(const struct topic_settings *before,
             after->compaction_lag_ms_min < before->compaction_lag_ms_min);
 }
 
+static bool loss_ends_tiering(const struct topic_settings *before,
+                              const struct topic_settings *after)
+{
+    return before->is_tiered && !after->is_tiered;
+}
+
 bool plan_loss_is_possible(const struct topic_settings *before,
                            const struct topic_settings *after)
 {
     return loss_retains_less(before, after) ||
+           loss_ends_tiering(before, after) ||
            loss_compacts_more(before, after);
 }
 
@@ -108,7 +118,7 @@ static bool loss_read(struct loss_job *job, int64_t from, int64_t to,
                       bool (*each)(void *arg, const struct batch_header *batch,
                                    const struct record *record))
 {
-    job->peek.from = from;
+    job->peek.from = MAX(from, job->log->local_start);
     job->peek.to = to;
     job->peek.each = each;
     if (peek_records(job->log->nearest, &job->peek, NULL) != ERR_NONE) {
@@ -140,6 +150,10 @@ static void loss_leave_out_gaps(struct loss_job *job, const struct topic *topic)
         end = MIN(end, clean_end);
     }
     if (end <= job->from) {
+        return;
+    }
+    if (job->from < job->log->local_start) {
+        job->loss->may_be_fewer = true;
         return;
     }
     if (!loss_read(job, job->from, end, loss_take_record)) {
@@ -220,13 +234,45 @@ static void loss_find_oversized(struct loss_job *job,
     }
 }
 
+/* Adds the objects without a local copy that are beyond the new limits. One
+ * that is so only in part counts as a whole. all: begins with the objects. */
+static void loss_find_stored(struct loss_job *job,
+                             const struct peek_segments *all, bool is_shorter,
+                             int64_t bytes_max)
+{
+    int64_t bytes = 0; /* from this object on */
+
+    for (uint32_t i = 0; i < all->count; i++) {
+        bytes += (int64_t)all->items[i].bytes;
+    }
+    for (int32_t i = 0; i < job->tier->objects.count; i++) {
+        const struct tier_object *object = tier_partition_at(job->tier, i);
+        int64_t oldest_ms = object->oldest_at_ms >= 0 ? object->oldest_at_ms
+                                                      : object->newest_at_ms;
+        bool is_beyond = (is_shorter && oldest_ms < job->oldest_ms) ||
+                         (bytes_max >= 0 && bytes > bytes_max);
+
+        bytes -= object->bytes;
+        if (object->end_offset <= job->to) {
+            continue;
+        }
+        if (is_beyond && job->to < job->log->local_start) {
+            job->to = MIN(object->end_offset, job->log->end);
+            job->loss->may_be_fewer = true;
+        }
+        return;
+    }
+}
+
 static void loss_find_expired(struct loss_job *job,
                               const struct look_topic *used, int64_t now_ms)
 {
     struct retain_limits old = loss_limits(&used->topic->settings);
     struct retain_limits new = loss_limits(&used->after);
     bool is_shorter = loss_is_lower(old.retention_ms, new.retention_ms);
+    bool is_smaller = loss_is_lower(old.retention_bytes, new.retention_bytes);
     struct peek_segments segments;
+    struct peek_segments all;
 
     if (peek_list_segments(job->segments_disk, job->peek.folder,
                            MAX(job->log->end, job->log_end), &job->arena,
@@ -234,17 +280,25 @@ static void loss_find_expired(struct loss_job *job,
         job->loss->unknown_partitions++;
         return;
     }
-    job->from = loss_retain(job, &segments, old, now_ms);
-    job->at_once_end = loss_retain(job, &segments, new, now_ms);
+    all = job->tier == NULL
+              ? segments
+              : plan_tier_segments(job->tier, &segments, &job->arena);
+    job->from = loss_retain(job, &all, old, now_ms);
+    job->at_once_end = loss_retain(job, &all, new, now_ms);
     job->to = MAX(job->from, job->at_once_end);
     job->oldest_ms = now_ms - new.retention_ms;
+    if (job->to < job->log->local_start && job->tier != NULL) {
+        loss_find_stored(job, &all, is_shorter,
+                         is_smaller ? new.retention_bytes : -1);
+        is_shorter = is_smaller = false; /* the disk has only later records */
+    }
     if (is_shorter) {
         int64_t young = peek_find_time(job->log->nearest, job->peek.folder,
                                        &segments, job->oldest_ms);
 
         job->to = MAX(job->to, MIN(young, job->log->end));
     }
-    if (loss_is_lower(old.retention_bytes, new.retention_bytes)) {
+    if (is_smaller) {
         int64_t kept =
             peek_find_size(job->segments_disk, job->peek.folder, &segments,
                            (uint64_t) new.retention_bytes);
@@ -401,6 +455,11 @@ static void loss_add_partition(const struct plan_look *look,
         loss_find_expired(job, used, look->now_ms);
     }
     if (used->deletion == NULL &&
+        loss_ends_tiering(&used->topic->settings, &used->after)) {
+        job->to = MAX(job->to, job->log->local_start);
+        job->at_once_end = MAX(job->at_once_end, job->log->local_start);
+    }
+    if (used->deletion == NULL &&
         loss_compacts_more(&used->topic->settings, &used->after)) {
         loss_find_compacted(job, used, look->now_ms);
     }
@@ -481,6 +540,16 @@ static const struct look_space *loss_ask_log_ends(const struct plan_look *look,
     return NULL;
 }
 
+static struct str loss_keep_deleted(const struct plan_look *look,
+                                    struct arena *arena)
+{
+    int64_t ms;
+
+    return str_to_i64(plan_running_value(look, "tier.keep_deleted"), &ms)
+               ? str_of(units_duration_readable(arena, ms))
+               : STR_NULL;
+}
+
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena)
@@ -496,6 +565,7 @@ void plan_loss_count(const struct plan_look *look,
     for (int32_t i = 0; i < count; i++) {
         struct loss_job job = {
             .log = &used->partitions[i],
+            .tier = used->topic->partitions[i].tier,
             .log_end = logs == NULL ? 0 : logs[i].log_end,
             .segments_disk = shares > LOSS_LEADER_PARTITIONS_MAX
                                  ? used->partitions[i].nearest
@@ -511,6 +581,10 @@ void plan_loss_count(const struct plan_look *look,
             loss->unknown_partitions += loss_first_kept(used, i) > 0;
         } else if (job.log->start < job.log->end) {
             loss_add_partition(look, used, i, &job);
+        }
+        if (tier_has_objects(job.tier) &&
+            job.from < MIN(job.to, job.tier->tiered_end)) {
+            loss->keep_deleted = loss_keep_deleted(look, arena);
         }
         at_once_ends[i] = job.at_once_end;
         ends[i] = job.expired_end;

@@ -350,6 +350,51 @@ static void policy_warn_of_superusers(struct policy_look *own,
     }
 }
 
+/* Whether the store gets fields that a mask hides from the topic's readers. */
+static bool policy_exposes_to_store(const struct dataflow_node *node,
+                                    bool is_tiered)
+{
+    for (size_t i = 0; is_tiered && node != NULL && i < node->masks.count;
+         i++) {
+        if (node->masks.items[i].at_fetch) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void policy_warn_of_store(struct policy_look *own,
+                                 const struct topics *topics,
+                                 const struct dataflow *before,
+                                 const struct dataflow *after)
+{
+    struct plan *plan = own->plan;
+    struct config_changes changes = config_changes_of(
+        topics, (struct plan_item *)(uintptr_t)plan->items, plan->count);
+
+    for (size_t i = 0; i < after->count; i++) {
+        const struct dataflow_node *node = after->nodes[i];
+        const struct topic *topic = topics_find(topics, node->name);
+
+        if (node->resource == RESOURCE_TOPIC &&
+            policy_exposes_to_store(
+                node, config_changes_apply(&changes, node->name).is_tiered) &&
+            !policy_exposes_to_store(dataflow_find(before, node->name),
+                                     topic != NULL &&
+                                         topic->settings.is_tiered)) {
+            (void)policy_warn(
+                own,
+                arena_printf(&plan->arena,
+                             "the store gets the records of %s unmasked, so "
+                             "its readers can read the masked fields: limit "
+                             "the access to the folder or bucket, or mask "
+                             "with on = \"produce\"",
+                             node->name.ptr));
+        }
+    }
+    config_changes_fini(&changes);
+}
+
 static void policy_warn_of_exposure(struct policy_look *own,
                                     const struct plan_look *look)
 {
@@ -367,6 +412,7 @@ static void policy_warn_of_exposure(struct policy_look *own,
         (void)policy_warn(own, found.texts[i]);
     }
     policy_warn_of_superusers(own, &before, &after);
+    policy_warn_of_store(own, &state->topics, &before.flow, &after.flow);
     dataflow_fini(&before.flow);
     dataflow_fini(&after.flow);
     policy_loss_close(&rights);

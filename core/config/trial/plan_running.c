@@ -83,6 +83,17 @@ enum err plan_running_read(struct plan_look *look, struct settings *settings,
     return err;
 }
 
+struct str plan_running_value(const struct plan_look *look, const char *name)
+{
+    for (const struct plan_running *row = look->running; row; row = row->next) {
+        if (row->broker_id == look->broker_id &&
+            str_eq(row->name, str_of(name))) {
+            return row->value;
+        }
+    }
+    return STR_NULL;
+}
+
 int64_t plan_running_room_bytes(const struct plan_look *look, int32_t broker_id)
 {
     for (const struct plan_running *row = look->running; row; row = row->next) {

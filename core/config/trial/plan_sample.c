@@ -221,16 +221,17 @@ void plan_sample_read(struct look_sample *sample, size_t samples,
                                                   SAMPLE_CPU_MS_MIN));
     for (int32_t i = 0; i < topic->partitions_count && !sample->is_over; i++) {
         const struct look_partition *p = &sample->used->partitions[i];
-        double part = (double)(p->end - p->start) / (double)sample->records;
+        double part =
+            (double)(p->end - p->local_start) / (double)sample->records;
         int64_t wanted = sample->records <= records
-                             ? p->end - p->start
+                             ? p->end - p->local_start
                              : (int64_t)(part * (double)records + 0.999);
         struct arena arena = {0};
 
         sample->partition = i;
         sample->peek = (struct peek){
             .folder = plan_look_folder(sample->look, topic, i, &arena),
-            .from = MAX(p->stable_end - wanted, p->start),
+            .from = MAX(p->stable_end - wanted, p->local_start),
             .to = p->stable_end,
             .skips_aborted = true,
             .bytes_max = (uint64_t)(part * (double)bytes),

@@ -317,6 +317,13 @@ static void usage_count_copies(struct plan_item *item,
                   bytes * MAX(plan_item_drops_replicas(item) ? -more : more, 0);
 }
 
+static int64_t usage_local_start(const struct topic_partition *p,
+                                 const struct look_partition *log)
+{
+    return p->tier == NULL ? log->start
+                           : MAX(log->start, MIN(p->start.offset, log->end));
+}
+
 /* A row of live.partitions. */
 static void usage_take_partition(void *arg, const struct jsontree *row)
 {
@@ -339,7 +346,8 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
         return;
     }
     if (deletion != NULL) {
-        deletion->bytes = MAX(deletion->bytes, 0) + bytes;
+        deletion->bytes = MAX(deletion->bytes, 0) + bytes +
+                          plan_tier_bytes(&used->topic->partitions[index]);
     }
     if (used->copies != NULL) {
         usage_count_copies(used->copies, &used->topic->partitions[index],
@@ -353,6 +361,8 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
     if (used->partitions[index].stable_end < 0) { /* an older broker */
         used->partitions[index].stable_end = used->partitions[index].end;
     }
+    used->partitions[index].local_start = usage_local_start(
+        &used->topic->partitions[index], &used->partitions[index]);
     used->partitions[index].nearest =
         usage_has_own_copy(usage, used->topic, index)
             ? usage_find_disk(usage, usage->look->broker_id)
@@ -599,6 +609,9 @@ static void usage_try(struct usage *usage, struct plan_item *items,
         if (plan_processor_is_tried(usage->look, item)) {
             struct look_inputs inputs = usage_add_inputs(usage, item);
 
+            for (int32_t j = 0; j < usage_count_sources(item); j++) {
+                plan_tier_warn(&usage->changes, inputs.sources[j], item, arena);
+            }
             inputs.after = &after;
             plan_processor_try(usage->look, &caller, &inputs, usage->trials,
                                item, arena);
@@ -690,7 +703,13 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
     }
     for (size_t i = 0; i < count; i++) {
         struct str topic = plan_item_stored_topic(&items[i]);
+        bool reads = usage_is_tried(&items[i]) ||
+                     items[i].kind == PLAN_PARTITIONS ||
+                     items[i].kind == PLAN_PLUGIN;
 
+        plan_tier_warn(&usage.changes,
+                       reads ? map_find(&usage.topics, topic) : NULL, &items[i],
+                       arena);
         plan_zeros_look(look, &items[i], arena);
         plan_fields_check_wrappers(look, &items[i], arena);
         if (usage_is_tried(&items[i]) &&

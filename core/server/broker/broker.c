@@ -644,6 +644,11 @@ static void broker_open_replicas(struct server *server)
     server->view_skips = view_skips_open();
     server->replicas =
         replicas_open(loop_env(loops_at(server->loops, 0)), server->view_skips);
+    if (settings->is_temporary && settings->tier.store.folder != NULL &&
+        settings_find_origin(settings, STR_LIT("tier.folder")) == NULL) {
+        /* After a failure, the status says that the store is away. */
+        (void)!disk_make_folder(disk_real(), settings->tier.store.folder, NULL);
+    }
     server->tier = tier_open(&(struct tier_options){
         .controller = server->controller,
         .store = settings->tier.is_set ? &settings->tier.store : NULL,

@@ -59,7 +59,7 @@ static const struct shown_fixed shown_fixed[] = {
      REPLICA_PRODUCER_EXPIRATION_MS,
      "A partition forgets a producer that is silent for this time."},
     {"remote.log.storage.system.enable", TOPIC_CONFIG_BOOLEAN, "false", 0,
-     "Tidemark has no tiered storage."},
+     "Whether this broker has a store for tiered storage."},
     {"sasl.enabled.mechanisms", TOPIC_CONFIG_LIST, "", 0,
      "The SASL mechanisms that at least one listener offers."},
     {"ssl.client.auth", TOPIC_CONFIG_STRING, "none", 0,
@@ -261,6 +261,8 @@ static void shown_correct(const struct shown_list *list,
     shown_find(list, "transactional.id.expiration.ms")->type = TOPIC_CONFIG_INT;
     rack->value = settings->node.rack[0] == '\0' ? NULL : rack->value;
     rack->initial = NULL;
+    shown_find(list, "remote.log.storage.system.enable")->value =
+        settings->tier.is_set ? "true" : "false";
     must(str_to_i64(
         str_of(shown_find(list, "default.replication.factor")->value),
         &replicas));

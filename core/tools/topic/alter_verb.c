@@ -225,9 +225,9 @@ static enum err alter_send(struct client *client, struct str topic,
                : err;
 }
 
-/* Whether the configs could delete records. A harmless change gets no warning,
- * even from a cluster that cannot count, such as Apache Kafka. Unknown values
- * and defaults count as harmful. */
+/* Whether the configs could delete records, also from backups. A harmless
+ * change gets no warning, even from a cluster that cannot count, such as Apache
+ * Kafka. Unknown values and defaults count as harmful. */
 static bool
 alter_may_delete(const struct describe_configs_response_result *known,
                  const struct alter *alter)
@@ -247,13 +247,19 @@ alter_may_delete(const struct describe_configs_response_result *known,
         struct str name = alter->configs[i].name;
         struct str value = alter->configs[i].value;
 
+        if (str_eq(name, STR_LIT("remote.storage.enable")) &&
+            (str_is_null(value) ||
+             topic_config_set(&after, name, value, NULL))) {
+            after.is_tiered = false;
+        }
         if (topic_config_deletes_records(name) &&
             (known->configs_count == 0 || str_is_null(value) ||
              topic_config_set(&after, name, value, NULL) != ERR_NONE)) {
             return true;
         }
     }
-    return plan_loss_is_possible(&before, &after);
+    return plan_loss_is_possible(&before, &after) ||
+           after.is_tiered != before.is_tiered;
 }
 
 static enum err alter_validate(struct client *client, struct str topic,

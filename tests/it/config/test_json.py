@@ -119,7 +119,8 @@ def test_the_recipe_works_at_sighup_and_from_another_machine(tmp_path):
 
 def test_a_refused_config_is_named_with_its_topic(tmp_path):
     save(tmp_path, listed(
-        resource("ships", config={"remote.storage.enable": True})))
+        resource("ships", config={"remote.storage.enable": True,
+                                  "cleanup.policy": "compact"})))
     told = check(tmp_path, code=1)
     assert "ships" in told and "remote.storage.enable" in told
 

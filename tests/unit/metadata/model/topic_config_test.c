@@ -197,8 +197,8 @@ static void a_refusal_names_the_config_and_the_reason(void **unused)
         {"cleanup.policy", "compact,",
          "cleanup.policy=compact,: must be delete, compact, or both with a "
          "comma between them"},
-        {"remote.storage.enable", "true",
-         "remote.storage.enable=true is not supported yet: use \"false\""},
+        {"remote.storage.enable", "yes",
+         "remote.storage.enable=yes: must be one of false, true"},
         {"tidemark.partitioner", "by-country",
          "tidemark.partitioner cannot be set as a config: set partitioner for "
          "the topic in config.lua"},
