@@ -115,6 +115,33 @@ static struct repair_finding repair_finding(const struct repair_partition *part,
         .is_old_level = repair_is_old_level(part->repair)};
 }
 
+/* A range that the store has only in part gives two findings. */
+static void repair_each_finding(
+    const struct repair_partition *part, const struct repair_place *place,
+    void (*each)(void *arg, const struct repair_finding *finding), void *arg)
+{
+    for (uint32_t i = 0; i < place->damage.count; i++) {
+        struct repair_finding finding =
+            repair_finding(part, place->topic, &place->damage.ranges[i]);
+        const struct tier_partition *objects =
+            place->topic->partitions[part->key.index].tier;
+
+        if (tier_has_objects(objects) &&
+            finding.damage.from < objects->tiered_end) {
+            struct repair_finding stored = finding;
+
+            stored.is_stored = true;
+            stored.damage.to = MIN(stored.damage.to, objects->tiered_end);
+            each(arg, &stored);
+            if (stored.damage.to == finding.damage.to) {
+                continue;
+            }
+            finding.damage.from = stored.damage.to;
+        }
+        each(arg, &finding);
+    }
+}
+
 void repair_list_partition(
     const struct repair *repair, struct uuid topic_id, int32_t partition,
     void (*each)(void *arg, const struct repair_finding *finding), void *arg)
@@ -128,12 +155,7 @@ void repair_list_partition(
         return;
     }
     repair_look(repair, key, &place);
-    for (uint32_t i = 0; i < place.damage.count; i++) {
-        struct repair_finding finding =
-            repair_finding(part, place.topic, &place.damage.ranges[i]);
-
-        each(arg, &finding);
-    }
+    repair_each_finding(part, &place, each, arg);
     damage_fini(&place.damage);
 }
 
@@ -273,19 +295,14 @@ static struct repair_step repair_next_step(struct repair_partition *part,
     return step;
 }
 
-static void repair_log_verdict(const struct repair_partition *part,
-                               const struct repair_place *place)
+static void repair_log_finding(void *arg, const struct repair_finding *finding)
 {
     struct arena arena = {0};
 
-    for (uint32_t i = 0; i < place->damage.count; i++) {
-        struct repair_finding finding =
-            repair_finding(part, place->topic, &place->damage.ranges[i]);
-
-        trace(finding.verdict.state == REPAIR_LOST ? TRACE_ERROR : TRACE_WARN,
-              "%s; %s", repair_text_state(&finding, &arena).ptr,
-              repair_text_remedy(&finding, &arena).ptr);
-    }
+    (void)arg;
+    trace(repair_is_loss(finding) ? TRACE_ERROR : TRACE_WARN, "%s; %s",
+          repair_text_state(finding, &arena).ptr,
+          repair_text_remedy(finding, &arena).ptr);
     arena_reset(&arena);
 }
 
@@ -374,7 +391,7 @@ static void repair_advance(struct repair_partition *part)
         return;
     }
     if (step.must_log) {
-        repair_log_verdict(part, &place);
+        repair_each_finding(part, &place, repair_log_finding, NULL);
     }
     repair_pass_lost(part, &place);
     repair->working_count--;

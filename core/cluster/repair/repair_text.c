@@ -25,6 +25,9 @@ struct str repair_text_progress(const struct repair_finding *finding,
     if (verdict->state == REPAIR_UNDER_WAY) {
         return STR_LIT("being repaired");
     }
+    if (verdict->state == REPAIR_LOST) {
+        return STR_LIT("no replica has them, but the store does");
+    }
     if (verdict->state == REPAIR_BLOCKED) {
         return arena_printf(arena, "cannot store the repair: %s",
                             err_text(verdict->err));
@@ -45,7 +48,7 @@ struct str repair_text_state(const struct repair_finding *finding,
     struct str name =
         repair_text_name(finding->topic, finding->partition, arena);
 
-    if (finding->verdict.state == REPAIR_LOST) {
+    if (repair_is_loss(finding)) {
         return arena_printf(
             arena, "offsets %lld to %lld of %s are lost: no replica has them",
             (long long)damage->from, (long long)damage->to - 1, name.ptr);
@@ -69,6 +72,11 @@ struct str repair_text_remedy(const struct repair_finding *finding,
         return arena_printf(arena,
                             "check the disk and the free space of broker %d",
                             finding->broker);
+    }
+    if (verdict->state == REPAIR_LOST && finding->is_stored) {
+        return STR_LIT("wait; consumers read them from the store, and the "
+                       "replicas drop the damaged files once the leader has "
+                       "checked the store");
     }
     if (verdict->state == REPAIR_LOST &&
         finding->damage.cause == LOG_DAMAGE_SKIPPED) {
@@ -115,6 +123,11 @@ struct str repair_text_remedy(const struct repair_finding *finding,
             "committed; start all replicas, or see \"Lost leader epochs\" in "
             "the page Problems",
             verdict->broker);
+    }
+    if (finding->is_stored) {
+        return arena_printf(
+            arena, "%s broker %d; consumers read these offsets from the store",
+            verdict->err ? "read the log of" : "start", verdict->broker);
     }
     return arena_printf(
         arena,

@@ -14,7 +14,13 @@ struct repair_finding {
     struct log_damage damage;
     struct repair_verdict verdict;
     bool is_old_level; /* below level 8, replicas cannot ask each other */
+    bool is_stored;    /* the store of tiered storage has these offsets */
 };
+
+static inline bool repair_is_loss(const struct repair_finding *finding)
+{
+    return finding->verdict.state == REPAIR_LOST && !finding->is_stored;
+}
 
 /* "orders-3", or "the journal of orders-3". */
 struct str repair_text_name(const struct topic *topic, int32_t partition,

@@ -93,6 +93,17 @@ void tier_clear_damage(struct tier *tier, const struct tier_object *object,
     }
 }
 
+bool tier_has_damage(const struct tier *tier, const struct tier_object *object,
+                     int64_t *part)
+{
+    const struct tier_finding *finding = tier_find_damage(tier, object);
+
+    if (finding != NULL) {
+        *part = finding->part;
+    }
+    return finding != NULL;
+}
+
 void tier_list_damage(struct tier *tier,
                       void (*each)(void *arg, const struct tier_damage *damage),
                       void *arg)

@@ -171,6 +171,9 @@ void tier_note_damage(struct tier *tier, const struct tier_object *object,
                       int64_t part, const struct store_failure *failure);
 void tier_clear_damage(struct tier *tier, const struct tier_object *object,
                        int64_t part);
+/* Sets *part only if the object is noted as damaged. */
+bool tier_has_damage(const struct tier *tier, const struct tier_object *object,
+                     int64_t *part);
 void tier_free_damage(struct tier *tier);
 
 /* tier_owner.c */

@@ -4,6 +4,7 @@
  * These verbs add the view of the quorum, and turn requests into commands. */
 #include "server/admin/live.h"
 
+#include "base/array.h"
 #include "base/trace.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/membership.h"
@@ -11,6 +12,7 @@
 #include "cluster/rpc/mesh.h"
 #include "config/settings/settings.h"
 #include "metadata/state/cuts_core.h"
+#include "server/health/problems_store.h"
 
 static void cluster_write_member(struct admin_call *call,
                                  const struct controller_member *member)
@@ -129,6 +131,14 @@ static void cluster_changed(struct controller_change *change)
     if (!change->err && change->command.type == COMMAND_ELECT_LEADERS) {
         cluster_log_unclean(change);
     }
+    if (!change->err && change->command.type == COMMAND_LOSE_OBJECTS) {
+        trace(TRACE_WARN,
+              "an operator accepted the loss of %d objects of %.*s-%d in the "
+              "store",
+              (int)change->command.lose_objects.objects_count,
+              STR_ARG(admin_text(call, "topic")),
+              (int)change->command.lose_objects.objects[0].index);
+    }
     controller_change_end(change);
     if (change->err == ERR_NONE) {
         admin_done(call);
@@ -170,6 +180,51 @@ static void cluster_accept_lost_work(struct admin_call *call)
         (int32_t)members_number(&c->members, "partition", 0, INT32_MAX);
     out->end = members_number(&c->members, "end_offset", 0, INT64_MAX);
     out->at_ms = env_wall_ms(loop_env(loop_current()));
+    cluster_propose(c);
+}
+
+/* The objects of a command, so that it stays small. */
+enum { CLUSTER_LOST_OBJECTS_MAX = 1000 };
+
+/* An object whose records are still on the disks must stay `stored`, or the
+ * leader would free them without a check. */
+static void cluster_accept_lost_objects(struct admin_call *call)
+{
+    const struct state *state = controller_state(call->options->controller);
+    struct cluster_change *c = cluster_begin(call, COMMAND_LOSE_OBJECTS);
+    struct command_lose_objects *out = &c->change.command.lose_objects;
+    struct str name = members_text(&c->members, "topic");
+    int64_t index = members_number(&c->members, "partition", 0, INT32_MAX);
+    int64_t first = members_number(&c->members, "first_offset", 0, INT64_MAX);
+    int64_t last = members_number(&c->members, "last_offset", first, INT64_MAX);
+    const struct topic *topic =
+        c->members.err ? NULL : topics_find(&state->topics, name);
+    const struct tier_partition *tier = topic == NULL || topic_is_view(topic) ||
+                                                index >= topic->partitions_count
+                                            ? NULL
+                                            : topic->partitions[index].tier;
+    const struct tier_object *object;
+
+    for (int32_t at = tier == NULL ? 0 : tier_partition_seek(tier, first);
+         tier != NULL && (object = tier_partition_at(tier, at)) != NULL &&
+         object->end_offset - 1 <= last &&
+         out->objects_count < CLUSTER_LOST_OBJECTS_MAX;
+         at++) {
+        if (!problems_is_only_copy(state, call->options->repair, object)) {
+            admin_fail(call,
+                       "the disks still have offset %lld, so it is not lost",
+                       (long long)object->end_offset - 1);
+            return;
+        }
+        *ARRAY_PUSH_LEAN(&call->arena, out->objects, out->objects_count) =
+            (struct command_lose_objects_object){topic->id, (int32_t)index,
+                                                 object->end_offset - 1,
+                                                 object->index};
+    }
+    if (!c->members.err && out->objects_count == 0) {
+        admin_fail(call, "the partition has no objects with these offsets");
+        return;
+    }
     cluster_propose(c);
 }
 
@@ -396,5 +451,9 @@ const struct admin_verb admin_cluster_verbs[] = {
      "Accepts the rows of the table `losses` for \"topic\" and \"partition\", "
      "below \"end_offset\".",
      cluster_accept_lost_work, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"cluster.accept_lost_objects",
+     "Lets readers skip the unreadable blocks in the first 1,000 objects of "
+     "\"topic\" and \"partition\" from \"first_offset\" to \"last_offset\".",
+     cluster_accept_lost_objects, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {0},
 };

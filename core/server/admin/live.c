@@ -1,6 +1,7 @@
 /* live.c - the verbs that tell what a running broker does, and "sync". */
 #include "server/admin/live.h"
 
+#include "server/admin/store_verbs.h"
 #include "io/net/tls_server.h"
 #include "config/settings/settings.h"
 #include "server/workers/workers.h"
@@ -251,6 +252,10 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists damaged files, lost offsets and other faults, each with a remedy.",
      live_problems, ADMIN_REACHABLE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.store",
+     "Names each broker's store of tiered storage, its standing, and the bytes "
+     "that wait for their upload.",
+     live_store, ADMIN_CAPABLE, ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
     {"live.certificates",
      "Lists the listeners with TLS, and when their certificates expire.",
      live_certificates, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},

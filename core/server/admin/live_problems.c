@@ -24,6 +24,7 @@ void live_gather_problems(struct problems *problems,
                                   .scrub = options->scrub,
                                   .issuer = options->issuer,
                                   .repair = options->repair,
+                                  .tier = options->tier,
                                   .plugins = options->plugins,
                                   .workers = options->workers,
                                   .queues = survey->first,
@@ -163,6 +164,9 @@ void cluster_accept_loss(struct admin_call *call)
         loss_answered(a);
     } else if (a->consent.from < 0) {
         admin_fail(call, "the partition has not lost its folder");
+    } else if (tier_partition_find(topic->partitions[a->partition].tier,
+                                   a->consent.from) != NULL) {
+        admin_fail(call, "the store has these offsets, so they are not lost");
     } else {
         repair_accept(call->options->repair, a);
     }

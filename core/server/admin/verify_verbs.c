@@ -4,6 +4,8 @@
 
 #include "cluster/repair/repair.h"
 #include "cluster/repair/scrub_request.h"
+#include "cluster/tier/tier.h"
+#include "server/admin/store_verbs.h"
 #include "storage/log/verify.h"
 
 enum { VERIFY_ANSWER_MS = 3000 }; /* well within the time limit of a relay */
@@ -61,11 +63,15 @@ static void verify_write_finding(void *arg,
     ranges->count++;
     JSON_ADD(&range, JSON_NUMBER("from", finding->damage.from),
              JSON_NUMBER("to", finding->damage.to));
-    if (verdict->state == REPAIR_LOST) {
+    if (repair_is_loss(finding)) {
         JSON_ADD(&range, JSON_BOOL("lost", true));
     } else if (verdict->state != REPAIR_UNDER_WAY) {
-        bool may_pass = verdict->state == REPAIR_WAITING && verdict->err &&
-                        !finding->is_old_level;
+        bool may_pass =
+            verdict->state == REPAIR_LOST
+                ? tier_status(ranges->call->options->tier).standing ==
+                      TIER_OWNED
+                : verdict->state == REPAIR_WAITING && verdict->err &&
+                      !finding->is_old_level;
 
         JSON_ADD(&range,
                  JSON_TEXT("state",
@@ -320,5 +326,10 @@ const struct admin_verb admin_verify_verbs[] = {
      "Lists the offsets \"from\" and below \"to\" of a copy as damaged, or as "
      "a \"conflict\".",
      verify_mark, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"verify.objects",
+     "Checks some objects of \"topic\" and \"partition\" in the store, "
+     "\"from\" an offset on; with \"only_damaged\":true those that were "
+     "found damaged.",
+     verify_objects, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {0},
 };

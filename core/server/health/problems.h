@@ -19,6 +19,7 @@ struct repair;
 struct replica_manager;
 struct scrub;
 struct settings;
+struct tier;
 struct tls_server;
 struct workers;
 
@@ -33,6 +34,7 @@ struct problems_options {
     struct scrub *scrub;
     struct issuer *issuer; /* of tokens; NULL: none */
     struct repair *repair;
+    struct tier *tier;
     struct plugin_manager *plugins;
     struct workers *workers;
     const struct queue_report *queues; /* in the arena of the list */
@@ -56,6 +58,7 @@ enum problem_kind {
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
     PROBLEM_DISK,        /* it is full, slow or saturated, or it blocks */
     PROBLEM_STALL,       /* a loop has stalled for another reason */
+    PROBLEM_STORE,       /* that of tiered storage is away, or has damage */
     PROBLEM_CONNECTIONS, /* a limit has just refused some */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
@@ -138,6 +141,7 @@ void problems_find_damage(struct problems *problems);
 void problems_find_disk(struct problems *problems);
 void problems_find_space(struct problems *problems); /* a part of that one */
 void problems_find_stall(struct problems *problems);
+void problems_find_store(struct problems *problems);
 void problems_find_refused_connections(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);

@@ -7,9 +7,9 @@
 static void problems_add_damage(void *arg, const struct repair_finding *finding)
 {
     struct problems *problems = arg;
-    struct problem problem = {.kind = finding->verdict.state == REPAIR_LOST
-                                          ? PROBLEM_LOST
-                                          : PROBLEM_DAMAGED,
+    struct problem problem = {.kind = repair_is_loss(finding) ? PROBLEM_LOST
+                                                              : PROBLEM_DAMAGED,
+                              .cause = finding->is_stored ? "stored" : NULL,
                               .topic = finding->topic->name,
                               .partition = finding->partition,
                               .from = finding->damage.from,

@@ -5,6 +5,7 @@
 #include "cluster/replica/replica_room.h"
 #include "io/loop/volume.h"
 #include "metadata/model/mirror_core.h"
+#include "server/health/problems_store.h"
 
 #define SPACE_DELETE_REMEDY                                                    \
     "free space with `tidemark topic trim`, `tidemark topic delete` or a "     \
@@ -122,6 +123,8 @@ static void space_add_full(struct problems *problems, uint64_t left,
         "enlarge the volume or its quota, or " SPACE_DELETE_REMEDY "; never "
         "delete files in log/. Producers, transactions and pipelines then "
         "continue");
+    int64_t waiting_bytes =
+        problems_store_backlog(options->controller, options->replicas).bytes;
 
     if (left != UINT64_MAX) {
         text = arena_printf(
@@ -136,6 +139,16 @@ static void space_add_full(struct problems *problems, uint64_t left,
                          units_size_about(arena, copies->moved_bytes));
         remedy = arena_printf(arena, "%s; or %s",
                               space_undo_text(problems, copies), remedy.ptr);
+    }
+    if (waiting_bytes > 0) {
+        text = arena_printf(arena,
+                            "%s; %s there wait for their upload to the store",
+                            text.ptr, units_size_about(arena, waiting_bytes));
+        remedy = arena_printf(arena,
+                              "let the uploads continue: mend any problem of "
+                              "the store, and remove remote.log.copy.disable; "
+                              "or %s",
+                              remedy.ptr);
     }
     space_add(problems, "full", text, remedy);
 }

@@ -14,15 +14,11 @@
 
 /* In the order of the turns. */
 static bool (*const metrics_steps[])(struct metrics *m) = {
-    metrics_gather_certificates,
-    metrics_gather_requests,
-    metrics_gather_topics,
-    metrics_gather_groups,
-    metrics_gather_pipelines,
-    metrics_gather_mirrors,
-    metrics_gather_problems,
-    metrics_gather_queues,
-    metrics_gather_alerts,
+    metrics_gather_certificates, metrics_gather_store,
+    metrics_gather_requests,     metrics_gather_topics,
+    metrics_gather_groups,       metrics_gather_pipelines,
+    metrics_gather_mirrors,      metrics_gather_problems,
+    metrics_gather_queues,       metrics_gather_alerts,
     metrics_gather_broker, /* with the sums of the
                               others */
 };

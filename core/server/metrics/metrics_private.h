@@ -22,6 +22,9 @@ enum metrics_set {
     METRICS_LOGINS,       /* a row for each mechanism that was used */
     METRICS_THROTTLED,    /* a row for Produce, and one for Fetch */
     METRICS_CERTIFICATES, /* a row for each listener with TLS */
+    METRICS_STORE_INFO,   /* these two: a single row, if there is a store */
+    METRICS_STORE,
+    METRICS_STORE_REQUESTS, /* a row for each operation */
     METRICS_TOPICS,
     METRICS_VIEWS,
     METRICS_GROUPS,    /* a row for each topic that a group reads */
@@ -199,6 +202,7 @@ void metrics_gather_process(struct metrics *m);
 bool metrics_gather_broker(struct metrics *m);
 bool metrics_gather_problems(struct metrics *m);
 bool metrics_gather_certificates(struct metrics *m);
+bool metrics_gather_store(struct metrics *m);
 bool metrics_gather_requests(struct metrics *m);
 bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);

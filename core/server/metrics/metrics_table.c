@@ -377,6 +377,31 @@ static const struct metric mirrors[] = {
      NULL},
 };
 
+static const struct metric store_info[] = {
+    {"tidemark_tier_info", "gauge",
+     "1, with the store's address, its standing, and the code of its error.",
+     NULL},
+};
+
+static const struct metric store_sizes[] = {
+    {"tidemark_tier_waiting_bytes", "gauge",
+     "Closed log files that wait for their upload, in the partitions that this "
+     "broker leads.",
+     NULL},
+    {"tidemark_tier_objects", "gauge",
+     "Objects of the cluster in the store; uploads stop at 1,000,000.", NULL},
+    {"tidemark_tier_cache_bytes", "gauge",
+     "Memory that holds records from the store.", NULL},
+};
+
+static const struct metric store_requests[] = {
+    {"tidemark_tier_requests_total", "counter", "Requests to the store.", NULL},
+    {"tidemark_tier_failures_total", "counter",
+     "Requests to the store that failed.", NULL},
+    {"tidemark_tier_transferred_bytes_total", "counter",
+     "Bytes of objects that were read or uploaded.", NULL},
+};
+
 static const struct metric queues[] = {
     {"tidemark_queue_records", "gauge", "Open records, by state.", NULL},
 };
@@ -420,6 +445,9 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_THROTTLED] = TABLE(throttled),
     [METRICS_ERRORS] = TABLE(errors),
     [METRICS_LOGINS] = TABLE(logins),
+    [METRICS_STORE_INFO] = TABLE(store_info),
+    [METRICS_STORE] = TABLE(store_sizes),
+    [METRICS_STORE_REQUESTS] = TABLE(store_requests),
     [METRICS_TOPICS] = TABLE(topics),
     [METRICS_VIEWS] = TABLE(views),
     [METRICS_GROUPS] = TABLE(groups),

@@ -121,6 +121,13 @@ static void elect_explain(const struct cluster_verb *job,
                 "continue.\nOther replicas move the records that it lacks to "
                 "*.cut files, which no client reads.\n",
                 p->topic->name.ptr, p->index, id);
+        if (tier_has_objects(p->is->tier)) {
+            fprintf(stderr,
+                    "Below offset %lld, the history in the store stays. If "
+                    "broker %d has other\nrecords there, it moves them and all "
+                    "later ones to *.cut files.\n",
+                    (long long)p->is->tier->tiered_end, id);
+        }
         return;
     }
     if (p->is->leader >= 0 && p->is->leader != id) {
@@ -132,6 +139,12 @@ static void elect_explain(const struct cluster_verb *job,
             "They will be lost for good to clients, even if other replicas "
             "return with them.\n",
             id, p->topic->name.ptr, p->index);
+    if (tier_has_objects(p->is->tier)) {
+        fprintf(
+            stderr,
+            "The records below offset %lld stay, because the store has them.\n",
+            (long long)p->is->tier->tiered_end);
+    }
     if (p->is->elr_count > 0) {
         fprintf(stderr, "To lose nothing, start broker %d instead.\n",
                 p->is->elr[0]);

@@ -1,5 +1,5 @@
 /* cluster_loss_verb.c - cluster accept-loss: an operator gives up offsets that
- * no replica has.
+ * no replica has, or damaged objects in the store.
  *
  * Only leaders are asked. A leader that lacks a range asks all other replicas
  * for it, and followers copy the gap from their leader. */
@@ -7,12 +7,15 @@
 #include "tools/client/ask.h"
 #include "tools/cluster/cluster_lost_work.h"
 #include "tools/cluster/cluster_pipeline_loss.h"
+#include "tools/cluster/cluster_store.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 
 #include <stdio.h>
 
-/* A range that a replica lacks. */
+enum { LOSS_OBJECTS_MAX = 1000 }; /* of one request */
+
+/* A range that a replica or the store lacks. */
 struct loss_range {
     struct str topic; /* that of the command, or its topic of lanes */
     int32_t partition;
@@ -20,6 +23,7 @@ struct loss_range {
     int64_t first_offset; /* both -1: a folder with unknown offsets */
     int64_t last_offset;
     bool is_lost; /* false: a replica has not answered yet */
+    bool is_of_store;
     struct str text;
     struct loss_range *next;
 };
@@ -27,9 +31,10 @@ struct loss_range {
 struct loss_request {
     struct cluster_verb *job;
     const struct topic *topic;
-    int64_t partition;  /* -1: all */
-    int32_t broker;     /* that is being asked */
-    bool has_lost_work; /* rows of the table `losses` */
+    int64_t partition;     /* -1: all */
+    int32_t broker;        /* that is being asked */
+    bool has_lost_work;    /* rows of the table `losses` */
+    bool has_lost_objects; /* a broker reports some */
     bool asks_followers;
     struct loss_range *first;
     struct loss_range **end;
@@ -66,11 +71,16 @@ static void loss_take(void *arg, const struct jsontree *row, struct str line)
         topics_find_lanes(&view->state.topics, loss->topic);
     struct str kind = jsontree_member(row, "problem")->text;
     struct str topic = jsontree_member(row, "topic")->text;
+    struct str cause = jsontree_member(row, "cause")->text;
     int64_t partition = jsontree_number(row, "partition");
     bool is_lost = str_eq(kind, STR_LIT("lost"));
 
     (void)line;
+    loss->has_lost_objects |= str_eq(kind, STR_LIT("store")) &&
+                              str_eq(cause, STR_LIT("lost")) &&
+                              str_eq(topic, loss->topic->name);
     if ((!is_lost && !str_eq(kind, STR_LIT("damaged"))) ||
+        str_eq(cause, STR_LIT("stored")) ||
         (!str_eq(topic, loss->topic->name) &&
          (lanes == NULL || !str_eq(topic, lanes->name))) ||
         (!is_lost && jsontree_number(row, "first_offset") < 0) ||
@@ -131,6 +141,67 @@ static enum err loss_gather(struct loss_request *loss)
     return err;
 }
 
+static void loss_add_objects(struct loss_request *loss,
+                             const struct cluster_partition *p,
+                             const struct cluster_objects *objects)
+{
+    const struct tier_partition *tier = p->is->tier;
+    struct arena *arena = &loss->job->view.arena;
+
+    for (int64_t from = objects->from, to; from < objects->to; from = to) {
+        const struct tier_object *last = tier_partition_at(
+            tier, MIN(tier_partition_seek(tier, from) + LOSS_OBJECTS_MAX,
+                      tier->objects.count) -
+                      1);
+
+        to = MIN(last->end_offset, objects->to);
+        *loss->end = ARENA_NEW(arena, struct loss_range);
+        **loss->end = (struct loss_range){
+            .topic = p->topic->name,
+            .partition = p->index,
+            .broker = objects->broker,
+            .first_offset = from,
+            .last_offset = to - 1,
+            .is_lost = true,
+            .is_of_store = true,
+            .text = arena_printf(arena,
+                                 "the store lacks records of %s-%d between "
+                                 "offsets %lld and %lld: %s",
+                                 p->topic->name.ptr, p->index, (long long)from,
+                                 (long long)to - 1, objects->text.ptr)};
+        loss->end = &(*loss->end)->next;
+    }
+}
+
+/* A reader stops at the first lost object, so the brokers check all of them. */
+static enum err loss_gather_objects(struct loss_request *loss)
+{
+    struct cluster_view *view = &loss->job->view;
+
+    for (int32_t i = 0; i < loss->topic->partitions_count; i++) {
+        const struct cluster_partition *p =
+            cluster_view_find(view, loss->topic->name, i);
+        struct cluster_objects_check check = {0};
+
+        if (loss_covers(loss, i)) {
+            check = cluster_store_check(view, p);
+        }
+        if (!str_is_null(check.failure)) {
+            return why_set(&loss->job->cli.why, ERR_INVALID,
+                           "%s; its objects may still exist, so see `tidemark "
+                           "cluster status`",
+                           check.failure.ptr);
+        }
+        for (const struct cluster_objects *at = check.first; at != NULL;
+             at = at->next) {
+            if (at->is_lost) {
+                loss_add_objects(loss, p, at);
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
 /* The most records of the range that a group skips in the topic or a view. */
 static int64_t loss_count_skipped(const struct state *state,
                                   const struct offsets_group *group,
@@ -180,6 +251,7 @@ static void loss_tell_readers(struct cluster_verb *job,
 static enum err loss_explain(const struct loss_request *loss, bool is_forced)
 {
     bool has_journal = false;
+    bool has_files = false;
 
     for (const struct loss_range *r = loss->first; r != NULL; r = r->next) {
         if (!r->is_lost && !is_forced) {
@@ -193,11 +265,13 @@ static enum err loss_explain(const struct loss_request *loss, bool is_forced)
         fprintf(stderr, "  %s\n", r->text.ptr);
         loss_tell_readers(loss->job, r, NULL);
         has_journal |= !str_eq(r->topic, loss->topic->name);
+        has_files |= !r->is_of_store;
     }
-    fputs(
-        "Consumers will skip these offsets, and a file that is put back later "
-        "will not restore them.\n",
-        stderr);
+    fputs(has_files ? "Consumers will skip these offsets, and a file that is "
+                      "put back later will not restore them.\n"
+                    : "Consumers will skip the records that the store cannot "
+                      "deliver.\n",
+          stderr);
     if (is_forced) {
         fputs("If these are the partition's oldest offsets, replicas that are "
               "down will delete them too.\n",
@@ -258,12 +332,14 @@ static enum err loss_send(struct cluster_verb *job, const struct loss_range *r,
         JSON_NUMBER("first_offset", r->first_offset),
         JSON_NUMBER("last_offset", r->last_offset));
     struct loss_hidden hidden = {0};
-    enum err err =
-        ask_change(job->cli.place,
-                   JSON_GROUP(JSON_WORD("verb", "cluster.accept_loss"),
-                              JSON_NUMBER("broker", r->broker), range,
-                              JSON_BOOL("force", is_forced)),
-                   loss_take_hidden, &hidden, &job->cli.why);
+    enum err err = ask_change(
+        job->cli.place,
+        JSON_GROUP(JSON_WORD("verb", r->is_of_store
+                                         ? "cluster.accept_lost_objects"
+                                         : "cluster.accept_loss"),
+                   JSON_NUMBER("broker", r->broker), range,
+                   JSON_BOOL("force", is_forced)),
+        loss_take_hidden, &hidden, &job->cli.why);
 
     if (!err && job->is_json) {
         struct memtext text;
@@ -313,6 +389,9 @@ static enum err loss_run(struct loss_request *loss)
     err = err ? err : loss_gather(loss);
     loss->asks_followers = true;
     err = err ? err : loss_gather(loss);
+    if (!err && loss->has_lost_objects) {
+        err = loss_gather_objects(loss);
+    }
     if (!err && loss->first == NULL && !loss->has_lost_work && !job->is_json) {
         printf("No offsets of %s%s are lost.\n",
                loss->partition < 0 ? "" : "this partition of ",

@@ -4,6 +4,7 @@
 #include "tools/cli/print.h"
 #include "tools/cluster/cluster_health.h"
 #include "tools/cluster/cluster_levels.h"
+#include "tools/cluster/cluster_store.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 #include "metadata/db/db.h"
@@ -151,6 +152,15 @@ static void status_print_brokers(const struct status *s)
     }
 }
 
+static void status_print_store(const struct status *s)
+{
+    struct str line = cluster_store_describe(s->view, s->is_json);
+
+    if (!s->is_json && !str_is_null(line)) {
+        printf("%s\n\n", line.ptr);
+    }
+}
+
 static void status_add_partition(const struct status *s,
                                  const struct cluster_partition *p,
                                  struct print_table *table)
@@ -231,8 +241,10 @@ static bool status_print_problems(const struct status *s)
 
     for (; at != NULL; at = at->next) {
         is_fatal |= at->is_fatal;
-        /* A rolling restart waits for the last line, but not for readers. */
+        /* A rolling restart waits for the last line, but not for readers or
+         * the store. */
         is_sound &= str_eq(at->kind, STR_LIT("lost_work")) ||
+                    str_eq(at->kind, STR_LIT("store")) ||
                     str_eq(at->kind, STR_LIT("retention"));
         if (s->is_json) {
             status_print_problem_json(at);
@@ -294,6 +306,7 @@ static enum err status_run(struct cluster_verb *job)
     status_print_head(&s);
     status_print_brokers(&s);
     cluster_levels_print_holds(&s.levels, s.is_json);
+    status_print_store(&s);
     status_print_partitions(&s);
     if (status_print_problems(&s) || job->view.controller < 0 ||
         s.counts[CLUSTER_OFFLINE] + s.counts[CLUSTER_UNDER_MIN_ISR] > 0) {

@@ -4,7 +4,8 @@
  * 2. All brokers scan their copies, and list the damage that they find.
  * 3. Waits for its repair.
  * 4. Compares the copies where their sums differ, and lists outvoted ranges as
- *    damage. Then it goes back to step 3, until the copies agree. */
+ *    damage. Then it goes back to step 3, until the copies agree.
+ * 5. Checks the objects of tiered partitions. */
 #include "tools/cluster/verify_job.h"
 
 #include "base/units.h"
@@ -334,6 +335,24 @@ static void verify_compare_all(struct verify_run *run)
     }
 }
 
+static void verify_check_objects(struct verify_run *run)
+{
+    struct cluster_view *view = &run->job.view;
+
+    for (size_t i = 0; i < run->count && !client_stop; i++) {
+        struct verify_partition *p = &run->partitions[i];
+        struct cluster_partition it = {.topic = p->topic,
+                                       .index = p->index,
+                                       .is = &p->topic->partitions[p->index]};
+
+        if (tier_has_objects(it.is->tier)) {
+            verify_show_progress(run, "objects", (int64_t)i,
+                                 (int64_t)run->count);
+            p->objects = cluster_store_check(view, &it);
+        }
+    }
+}
+
 /* Without a majority, the brokers that answer are verified all the same. */
 static enum err verify_run(struct verify_run *run)
 {
@@ -365,6 +384,7 @@ static enum err verify_run(struct verify_run *run)
     verify_fix_ranges(run);
     verify_scan(run);
     verify_compare_all(run);
+    verify_check_objects(run);
     cli_take_code(&job->cli, verify_report(run, client_stop));
     for (size_t i = 0; i < run->brokers_count; i++) {
         arena_reset(&run->brokers[i].arena);

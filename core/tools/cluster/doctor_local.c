@@ -18,6 +18,7 @@
 #include "tools/sql/sql_ask.h"
 #include "tools/sql/sql_bounds.h"
 #include "tools/cluster/cluster_health.h"
+#include "tools/cluster/cluster_store.h"
 #include "tools/sql/sql.h"
 
 enum {
@@ -540,6 +541,21 @@ bool doctor_check_stall(struct doctor *doctor, const char *folder)
     return problems != NULL;
 }
 
+/* A problem of the store names its address too. */
+static void doctor_tell_store(struct doctor *doctor, struct cluster_view *view,
+                              const struct cluster_problem *at)
+{
+    struct str line;
+
+    while (at != NULL && !str_eq(at->kind, STR_LIT("store"))) {
+        at = at->next;
+    }
+    line = at == NULL ? cluster_store_describe(view, false) : STR_NULL;
+    if (!str_is_null(line)) {
+        doctor_tell(doctor, "store", DOCTOR_OK, line, STR_NULL);
+    }
+}
+
 bool doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster)
 {
@@ -558,6 +574,7 @@ bool doctor_check_cluster(struct doctor *doctor, const char *folder,
                 STR_NULL);
         }
         doctor_tell_problems(doctor, at);
+        doctor_tell_store(doctor, &view, at);
         lacks_controller = view.is_running && view.controller < 0;
     }
     cluster_view_close(&view);

@@ -310,13 +310,14 @@ static const struct args_command ops_table[] = {
      .operands = "TOPIC",
      .operands_min = 1,
      .operands_max = 1,
-     .about = "Gives up the offsets that no replica has. Consumers and new "
-              "replicas can then\npass them. Shows the offsets and asks first. "
-              "Refuses while a replica that may\nhave them is down."
-              "\nAlso accepts the topic's lost work, which the SQL table "
-              "`losses` lists.\n\n"
-              "With a pipeline's name as TOPIC, lets that pipeline continue "
-              "after it has\nstopped for lost state or output.",
+     .about =
+         "Gives up the offsets that no replica has. Consumers and new "
+         "replicas can then\npass them. Shows the offsets and asks first. "
+         "Refuses while a replica that may\nhave them is down."
+         "\nAlso accepts the topic's lost work, which the SQL table "
+         "`losses` lists,\nand its damaged or missing objects in the store.\n\n"
+         "With a pipeline's name as TOPIC, lets that pipeline continue "
+         "after it has\nstopped for lost state or output.",
      .example = "tidemark cluster accept-loss orders --partition 0",
      OPTIONS(cluster_loss_options),
      .run = cluster_verb_accept_loss},

@@ -11,6 +11,7 @@
 #define CLI_OPS_VERIFY_JOB_H
 
 #include "base/jsontree.h"
+#include "tools/cluster/cluster_store.h"
 #include "tools/cluster/cluster_verb.h"
 #include "storage/files/damage_core.h"
 #include "cluster/repair/scrub_request.h"
@@ -64,6 +65,7 @@ struct verify_partition {
     int64_t conflict_to;
     uint64_t conflict_copies; /* a bit for each; 0: no conflict */
     bool needs_comparing;
+    struct cluster_objects_check objects; /* in the store */
 };
 
 /* During the scan, a broker and its copies belong to one thread. */
@@ -137,7 +139,7 @@ void verify_scan(struct verify_run *run);
 bool verify_compare(struct verify_run *run, struct verify_partition *partition);
 
 /* verify_report.c */
-/* step: "scanning", "comparing" or "repairing". */
+/* step: "scanning", "comparing", "repairing" or "objects". */
 void verify_show_progress(struct verify_run *run, const char *step,
                           int64_t done, int64_t total);
 /* Prints all findings, and returns the exit code. */

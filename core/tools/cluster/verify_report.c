@@ -224,6 +224,29 @@ static void report_conflict(struct verify_report *report,
     report_add(report, finding);
 }
 
+static void report_objects(struct verify_report *report,
+                           const struct verify_partition *p)
+{
+    struct finding finding = {.kind = FINDING_NOT_CHECKED,
+                              .partition = p,
+                              .brokers = &p->objects.broker,
+                              .brokers_count = 1,
+                              .text = p->objects.failure};
+
+    if (!str_is_null(finding.text)) {
+        report_add(report, finding);
+    }
+    for (const struct cluster_objects *at = p->objects.first; at != NULL;
+         at = at->next) {
+        finding.kind = at->is_lost ? FINDING_LOST : FINDING_DAMAGED;
+        finding.brokers = &at->broker;
+        finding.from = at->from;
+        finding.to = at->to;
+        finding.text = at->text;
+        report_add(report, finding);
+    }
+}
+
 static void report_broker(struct verify_report *report,
                           const struct verify_broker *broker)
 {
@@ -296,6 +319,7 @@ int verify_report(struct verify_run *run, bool is_interrupted)
         if (p->conflict_copies != 0) {
             report_conflict(&report, p);
         }
+        report_objects(&report, p);
     }
     for (size_t i = 0; i < run->brokers_count; i++) {
         report_broker(&report, &run->brokers[i]);

@@ -1,0 +1,27 @@
+/* problems_store.h - figures of tiered storage, for problems, verbs and
+ * metrics. Control loop. */
+#ifndef PROBLEMS_PROBLEMS_STORE_H
+#define PROBLEMS_PROBLEMS_STORE_H
+
+#include "cluster/replica/replicas.h"
+#include "cluster/tier/tier.h"
+
+struct repair;
+
+/* The bytes of closed segments on this broker that the store lacks. */
+struct store_backlog {
+    int64_t bytes;
+    int64_t led_bytes; /* of these, in partitions that it leads */
+    bool has_topics;   /* the cluster has tiered topics */
+};
+
+struct store_backlog problems_store_backlog(const struct controller *controller,
+                                            const struct replicas *replicas);
+
+/* Whether no disk has all records of a stored object. Otherwise the leader can
+ * upload it again. repair: may be NULL. */
+bool problems_is_only_copy(const struct state *state,
+                           const struct repair *repair,
+                           const struct tier_object *object);
+
+#endif

@@ -1,0 +1,121 @@
+"""The status of a cluster whose store is not shared, hangs, or replaces lost
+files; and the room for a move of a tiered partition."""
+import os
+import shutil
+
+import calls
+import tiering
+from cluster import until
+from damage import ALL, COUNT, fill, flip, problems, restart
+from reports import rows
+from sick_disks import stepped_back
+from volumes import BYTES, RESERVE, Shared
+
+CONFIG = "tier = { folder = 'store' } storage = { retention_check = '200ms' }"
+
+
+def start(new_cluster, count, sharing):
+    """These brokers share the store. The others have an empty folder."""
+    cluster = new_cluster(count, CONFIG)
+    (cluster.folder / "store").mkdir()
+    for node in cluster:
+        if node.id in sharing:
+            (node.folder / "store").symlink_to(cluster.folder / "store")
+        else:
+            (node.folder / "store").mkdir()
+    return cluster
+
+
+def causes(node):
+    return {row["cause"]: row["text"] for row in calls.ask(
+        node.data / "admin.sock", {"verb": "live.problems"})
+        if row.get("problem") == "store"}
+
+
+def test_a_hanging_store_only_holds_back_uploads(new_cluster):
+    cluster = start(new_cluster, 3, sharing=(1, 2))
+    one, _, three = cluster
+    os.mkfifo(three.folder / "store/owner")  # opening it blocks
+    cluster.start()
+    if cluster.controller() is three:  # only the controller creates `owner`
+        three.stop()
+        until("the store exists", (cluster.folder / "store/owner").exists)
+        cluster.start(three)
+    fill(cluster, "t", **tiering.TIERED)
+    until("broker 3 gives up", lambda: "away" in causes(three))
+    assert "broker 3" in until("uploads wait",
+                               lambda: causes(one).get("stranger"))
+    cluster.wait_in_sync("t")
+    assert not stepped_back(one)
+    assert one.cli("cluster", "status").stdout.endswith("are in sync.\n")
+    three.cli("health")
+
+    three.kill()
+    cluster.configure()
+    cluster.start(three)
+    assert "has no `tier`" in causes(three)["unset"]
+    three.kill()
+    tiering.await_offloaded(one.data, "t", COUNT)
+
+
+def test_a_move_counts_and_copies_only_local_bytes(new_cluster):
+    cluster = start(new_cluster, 3, sharing=(1, 2, 3)).start()
+    one, _, three = cluster
+    fill(cluster, "t", (1, 2), **tiering.TIERED)
+    tiering.await_offloaded(one.data, "t", COUNT)
+    (plan,) = [row for row in rows(one, "cluster", "leave", "2", "--dry-run")
+               if "disks" in row]
+    assert sum(disk["copied_bytes"] for disk in plan["disks"]) == 0
+    one.cli("cluster", "leave", "2", "--yes")
+    assert not three.on_disk("t")
+    assert cluster.read("t") == ALL
+
+
+def test_the_store_makes_lost_files_a_smaller_loss(new_cluster):
+    cluster = start(new_cluster, 1, sharing=(1,)).start()
+    (one,) = cluster
+    kept = {"remote.storage.enable": "true", "retention.ms": "-1"}
+    fill(cluster, "t", (1,), **kept)
+    until("three objects",
+          lambda: len(tiering.object_names(one.data, "t")) == 3)
+    with tiering.away(cluster.folder / "store"):
+        flip(one, "t", 5)
+        told = one.cli("cluster", "verify", status=1).stdout
+        assert "the store does" in told and "lost" not in told
+        assert "accept-loss" not in one.cli("cluster", "status").stdout
+        assert "No offsets" in one.cli(
+            "cluster", "accept-loss", "t", "--force", "--yes").stdout
+        assert "not lost" in calls.ask(one.data / "admin.sock", {
+            "verb": "cluster.accept_loss", "topic": "t", "partition": 0,
+            "first_offset": 0, "last_offset": 9, "force": True})[-1]["error"]
+    until("the damage is passed", lambda: not problems(one, "damaged"))
+    assert cluster.read("t") == ALL
+
+
+def test_deleted_folders_are_reported(new_cluster):
+    cluster = start(new_cluster, 3, sharing=(1, 2, 3)).start()
+    fill(cluster, "t", **{"remote.storage.enable": "true",
+                          "retention.ms": "-1"})
+    until("three objects",
+          lambda: len(tiering.object_names(cluster[1].data, "t")) == 3)
+
+    def delete():
+        for node in cluster:
+            shutil.rmtree(node.data / "log/t-0")
+    restart(cluster, delete)
+    until("the report", lambda: "except those in the store" in cluster[1].cli(
+        "cluster", "status", status=None).stdout)
+    assert cluster.read("t") == ALL[:300]
+
+
+def test_a_full_disk_names_the_waiting_uploads(new_cluster):
+    cluster = start(new_cluster, 1, sharing=(1,))
+    (one,) = cluster
+    volume = Shared(one.disk, BYTES, one.folder / "taken")
+    one.spawn(**volume.start)
+    assert one.serves()
+    fill(cluster, "t", (1,), **tiering.TIERED,
+         **{"remote.log.copy.disable": "true"})
+    volume.fill(but=RESERVE - 4096)
+    until("the disk is full", lambda: "there wait for their upload" in one.cli(
+        "cluster", "status", status=None).stdout)
