@@ -60,6 +60,36 @@ struct str repair_text_state(const struct repair_finding *finding,
         repair_text_progress(finding, arena).ptr);
 }
 
+static struct str text_loss_remedy(const struct repair_finding *finding,
+                                   struct arena *arena)
+{
+    if (finding->is_stored) {
+        return STR_LIT("wait; consumers read them from the store, and the "
+                       "replicas drop the damaged files once the leader has "
+                       "checked the store");
+    }
+    if (finding->damage.cause == LOG_DAMAGE_SKIPPED) {
+        return arena_printf(arena,
+                            "the other replicas begin behind these offsets: "
+                            "run `tidemark cluster accept-loss %s --partition "
+                            "%d`",
+                            text_topic(finding->topic), finding->partition);
+    }
+    return arena_printf(
+        arena,
+        "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker "
+        "%d, put it back and start the broker (for a backup, see \"Lost "
+        "offsets\" in the page Problems); otherwise run `tidemark cluster "
+        "accept-loss %s --partition %d`",
+        finding->damage.cause == LOG_DAMAGE_UNREADABLE
+            ? "the error may pass, so first try `tidemark cluster verify` "
+              "and a restart. If it stays, and "
+            : "",
+        finding->topic->name.ptr, finding->partition,
+        (long long)finding->damage.base, finding->broker,
+        text_topic(finding->topic), finding->partition);
+}
+
 struct str repair_text_remedy(const struct repair_finding *finding,
                               struct arena *arena)
 {
@@ -73,33 +103,8 @@ struct str repair_text_remedy(const struct repair_finding *finding,
                             "check the disk and the free space of broker %d",
                             finding->broker);
     }
-    if (verdict->state == REPAIR_LOST && finding->is_stored) {
-        return STR_LIT("wait; consumers read them from the store, and the "
-                       "replicas drop the damaged files once the leader has "
-                       "checked the store");
-    }
-    if (verdict->state == REPAIR_LOST &&
-        finding->damage.cause == LOG_DAMAGE_SKIPPED) {
-        return arena_printf(arena,
-                            "the other replicas begin behind these offsets: "
-                            "run `tidemark cluster accept-loss %s --partition "
-                            "%d`",
-                            text_topic(finding->topic), finding->partition);
-    }
     if (verdict->state == REPAIR_LOST) {
-        return arena_printf(
-            arena,
-            "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker "
-            "%d, put it back and start the broker (for a backup, see \"Lost "
-            "offsets\" in the page Problems); otherwise run `tidemark cluster "
-            "accept-loss %s --partition %d`",
-            finding->damage.cause == LOG_DAMAGE_UNREADABLE
-                ? "the error may pass, so first try `tidemark cluster verify` "
-                  "and a restart. If it stays, and "
-                : "",
-            finding->topic->name.ptr, finding->partition,
-            (long long)finding->damage.base, finding->broker,
-            text_topic(finding->topic), finding->partition);
+        return text_loss_remedy(finding, arena);
     }
     if (finding->is_old_level) {
         return arena_printf(arena,

@@ -17,6 +17,7 @@ struct repair_finding {
     bool is_stored;    /* the store of tiered storage has these offsets */
 };
 
+/* Whether neither a replica nor the store has the offsets. */
 static inline bool repair_is_loss(const struct repair_finding *finding)
 {
     return finding->verdict.state == REPAIR_LOST && !finding->is_stored;

@@ -4,6 +4,7 @@
 
 #include "server/admin/admin.h"
 
+/* The run() of live.store and verify.objects. */
 void live_store(struct admin_call *call);
 void verify_objects(struct admin_call *call);
 
