@@ -159,14 +159,17 @@ def test_an_object_with_a_local_copy_is_not_a_loss(site):
     assert "error" in accept(site, -1, 9)
 
 
-def test_a_plan_refuses_what_the_broker_would(tmp_path, start_broker):
-    site = Site(tmp_path, start_broker())
+@pytest.mark.parametrize("level,words", [(11, "needs a store"),
+                                         (10, "feature level 11")])
+def test_a_plan_refuses_what_the_broker_would(tmp_path, start_broker, level,
+                                              words):
+    site = Site(tmp_path, start_broker(**{"cluster.max_feature_level": level}))
     declare(site, ON)
-    assert "needs a store" in "".join(site.run("plan", code=1))
+    assert words in "".join(site.run("plan", code=1))
     declare(site, "")
     site.apply()
     declare(site, ON)
-    assert "needs a store" in "".join(site.run("plan", code=1))
+    assert words in "".join(site.run("plan", code=1))
 
 
 def test_a_plan_counts_the_records_in_the_store(site):
