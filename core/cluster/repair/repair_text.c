@@ -25,6 +25,9 @@ struct str repair_text_progress(const struct repair_finding *finding,
     if (verdict->state == REPAIR_UNDER_WAY) {
         return STR_LIT("being repaired");
     }
+    if (verdict->state == REPAIR_LOST) {
+        return STR_LIT("no replica has them, but the store does");
+    }
     if (verdict->state == REPAIR_BLOCKED) {
         return arena_printf(arena, "cannot store the repair: %s",
                             err_text(verdict->err));
@@ -45,7 +48,7 @@ struct str repair_text_state(const struct repair_finding *finding,
     struct str name =
         repair_text_name(finding->topic, finding->partition, arena);
 
-    if (finding->verdict.state == REPAIR_LOST) {
+    if (repair_is_loss(finding)) {
         return arena_printf(
             arena, "offsets %lld to %lld of %s are lost: no replica has them",
             (long long)damage->from, (long long)damage->to - 1, name.ptr);
@@ -55,6 +58,36 @@ struct str repair_text_state(const struct repair_finding *finding,
         finding->broker, (long long)damage->from, (long long)damage->to - 1,
         name.ptr, damage_cause_text(damage->cause),
         repair_text_progress(finding, arena).ptr);
+}
+
+static struct str text_loss_remedy(const struct repair_finding *finding,
+                                   struct arena *arena)
+{
+    if (finding->is_stored) {
+        return STR_LIT("wait; consumers read them from the store, and the "
+                       "replicas drop the damaged files once the leader has "
+                       "checked the store");
+    }
+    if (finding->damage.cause == LOG_DAMAGE_SKIPPED) {
+        return arena_printf(arena,
+                            "the other replicas begin behind these offsets: "
+                            "run `tidemark cluster accept-loss %s --partition "
+                            "%d`",
+                            text_topic(finding->topic), finding->partition);
+    }
+    return arena_printf(
+        arena,
+        "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker "
+        "%d, put it back and start the broker (for a backup, see \"Lost "
+        "offsets\" in the page Problems); otherwise run `tidemark cluster "
+        "accept-loss %s --partition %d`",
+        finding->damage.cause == LOG_DAMAGE_UNREADABLE
+            ? "the error may pass, so first try `tidemark cluster verify` "
+              "and a restart. If it stays, and "
+            : "",
+        finding->topic->name.ptr, finding->partition,
+        (long long)finding->damage.base, finding->broker,
+        text_topic(finding->topic), finding->partition);
 }
 
 struct str repair_text_remedy(const struct repair_finding *finding,
@@ -70,28 +103,8 @@ struct str repair_text_remedy(const struct repair_finding *finding,
                             "check the disk and the free space of broker %d",
                             finding->broker);
     }
-    if (verdict->state == REPAIR_LOST &&
-        finding->damage.cause == LOG_DAMAGE_SKIPPED) {
-        return arena_printf(arena,
-                            "the other replicas begin behind these offsets: "
-                            "run `tidemark cluster accept-loss %s --partition "
-                            "%d`",
-                            text_topic(finding->topic), finding->partition);
-    }
     if (verdict->state == REPAIR_LOST) {
-        return arena_printf(
-            arena,
-            "%sif you have a good copy of log/%s-%d/%020lld.log, stop broker "
-            "%d, put it back and start the broker (for a backup, see \"Lost "
-            "offsets\" in the page Problems); otherwise run `tidemark cluster "
-            "accept-loss %s --partition %d`",
-            finding->damage.cause == LOG_DAMAGE_UNREADABLE
-                ? "the error may pass, so first try `tidemark cluster verify` "
-                  "and a restart. If it stays, and "
-                : "",
-            finding->topic->name.ptr, finding->partition,
-            (long long)finding->damage.base, finding->broker,
-            text_topic(finding->topic), finding->partition);
+        return text_loss_remedy(finding, arena);
     }
     if (finding->is_old_level) {
         return arena_printf(arena,
@@ -115,6 +128,11 @@ struct str repair_text_remedy(const struct repair_finding *finding,
             "committed; start all replicas, or see \"Lost leader epochs\" in "
             "the page Problems",
             verdict->broker);
+    }
+    if (finding->is_stored) {
+        return arena_printf(
+            arena, "%s broker %d; consumers read these offsets from the store",
+            verdict->err ? "read the log of" : "start", verdict->broker);
     }
     return arena_printf(
         arena,
