@@ -71,6 +71,7 @@ void tier_start(struct tier *tier)
     tier->is_started = true;
     tier->owner_check = owner_check_open(tier);
     tier->sweep = sweep_open(tier);
+    tier->saver = saver_open(tier);
     tier->watch = (struct controller_watch){.role = tier_look_again,
                                             .applied = tier_applied,
                                             .installed = tier_look_again};
@@ -103,6 +104,8 @@ void tier_free(struct tier *tier)
     tier_cache_fini(tier);
     tier_free_damage(tier);
     sweep_free(tier->sweep);
+    claim_free(tier->claim);
+    mem_free(tier->saver);
     mem_free(tier->owner_check);
     store_close(tier->store);
     mem_free(tier);
@@ -199,6 +202,10 @@ struct tier_status tier_status(struct tier *tier)
             status.failure = &tier->troubles[i].failure;
             status.failed_operation = (enum tier_operation)i;
         }
+    }
+    if (status.failure == NULL && saver_failure(tier->saver) != NULL) {
+        status.failure = saver_failure(tier->saver);
+        status.failed_operation = TIER_PUT;
     }
     if (tier->standing > TIER_UNCHECKED && tier->standing != TIER_OWNED) {
         status.failure = &tier->standing_failure;

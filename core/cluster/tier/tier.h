@@ -19,6 +19,8 @@ struct tier_options {
     const struct store_options *store; /* copied; NULL: there is none */
     int64_t cache_bytes;
     int64_t keep_deleted_ms;
+    int64_t metadata_every_ms;
+    const char *data_folder; /* borrowed; NULL: meta.db is never copied */
 };
 
 /* The calls to the partitions of this broker. */

@@ -133,6 +133,8 @@ struct tier {
     struct tier_cache cache;
     struct owner_check *owner_check;
     struct sweep *sweep;
+    struct saver *saver;
+    struct claim *claim; /* NULL: none runs */
 
     struct map tasks;
     struct list queues[DUTY_KINDS];
@@ -183,6 +185,14 @@ struct sweep *sweep_open(struct tier *tier);
 /* Looks for objects to delete, unless it is at work. */
 void sweep_soon(struct sweep *sweep);
 void sweep_free(struct sweep *sweep);
+
+/* tier_saver.c */
+struct saver *saver_open(struct tier *tier);
+/* Why the last copy of meta.db has failed; NULL: it has not. */
+const struct store_failure *saver_failure(const struct saver *saver);
+
+/* tier_claim.c. claim: NULL is accepted. */
+void claim_free(struct claim *claim);
 
 /* tier_cache.c; any thread, under the cache's lock. */
 void tier_cache_lock(struct tier *tier);

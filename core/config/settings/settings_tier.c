@@ -297,6 +297,20 @@ static void tier_refuse_rest(struct settings_work *work)
     }
 }
 
+static void tier_check_times(struct settings_work *work)
+{
+    const struct settings_tier *tier = &work->out->tier;
+    const struct setting_given *given = tier_given(work, "keep_deleted");
+
+    if (tier->is_set && tier_has(work, "keep_deleted") &&
+        tier->metadata_every_ms > tier->keep_deleted_ms) {
+        complaint_add(&work->warnings, given->value->place, given->path,
+                      "is shorter than tier.metadata_every, so `tidemark "
+                      "restore --from-tier` may list deleted records: raise "
+                      "it, or lower metadata_every");
+    }
+}
+
 void settings_check_tier(struct settings_work *work)
 {
     static const char *const of_bucket[] = {
@@ -325,4 +339,5 @@ void settings_check_tier(struct settings_work *work)
         }
     }
     tier->is_set = store->folder != NULL || store->url != NULL;
+    tier_check_times(work);
 }

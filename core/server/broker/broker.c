@@ -648,7 +648,9 @@ static void broker_open_replicas(struct server *server)
         .controller = server->controller,
         .store = settings->tier.is_set ? &settings->tier.store : NULL,
         .cache_bytes = settings->tier.cache_bytes,
-        .keep_deleted_ms = settings->tier.keep_deleted_ms});
+        .keep_deleted_ms = settings->tier.keep_deleted_ms,
+        .metadata_every_ms = settings->tier.metadata_every_ms,
+        .data_folder = settings->node.data_dir});
     options.replicas = server->replicas;
     options.tier = server->tier;
     server->replica_manager =
