@@ -2,18 +2,22 @@
  *
  * backup.hold keeps compaction from replacing the records of its moment.
  * backup.partitions tells where the logs that this broker leads begin and end.
- * backup.read gives committed batches as they are stored. Trouble with one
- * partition is a row with a "problem"; only a bad request fails the call. */
+ * backup.read gives committed batches as they are stored, from the disk or from
+ * the store. Trouble with one partition is a row with a "problem"; only a bad
+ * request fails the call. */
 #include "server/admin/admin.h"
 
 #include "base/mem.h"
 #include "storage/files/small_files.h"
+#include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
+#include "wire/batch.h"
 
 enum {
     BACKUP_PIECE_BYTES_MAX = 8 << 20,
     BACKUP_ATTACHED_BYTES_MAX = 32 << 20, /* a relayed answer holds 64 MiB */
     BACKUP_TURN_BYTES = 256 << 10,
+    BACKUP_STORE_WAIT_MS = 5000, /* a relayed request has 8 s */
 };
 
 /* A partition as a request names it. */
@@ -127,7 +131,7 @@ static void backup_measure(struct replica *replica, int32_t known_epoch,
     int64_t end;
 
     ends->leader_epoch = replica_leader_epoch(replica);
-    ends->start = log_local_start(log);
+    ends->start = log_start_offset(log);
     ends->stable = log_stable_end(log);
     ends->purged = log_purged_end(log);
     ends->committed = log_visible_end(log);
@@ -247,6 +251,8 @@ struct backup_read {
     struct replica *replica;
     struct call owner; /* to the replica's loop */
     struct log_piece_read read;
+    struct log_job stored; /* for a piece below the local start */
+    int64_t gives_up_ms;
     size_t skip;
     int64_t reach; /* of compaction, after the read */
     const char *problem;
@@ -290,6 +296,81 @@ static void backup_read_answer(struct call *owner)
     backup_read_send(call);
 }
 
+/* Keeps the whole batches that begin below the end of the request. */
+static void backup_read_cut(struct log_piece_read *read, size_t bytes)
+{
+    struct batch_header batch;
+    size_t at = 0;
+
+    read->piece.to = read->to;
+    while (!batch_header_parse(read->bytes + at, bytes - at, &batch) &&
+           (size_t)batch.bytes <= bytes - at && batch.base_offset < read->to) {
+        at += (size_t)batch.bytes;
+        read->piece.to = MIN(batch_last_offset(&batch) + 1, read->to);
+    }
+    read->piece.kind = LOG_PIECE_BATCHES;
+    read->piece.batches = str_sub(read->bytes, at);
+}
+
+/* On a reader thread. */
+static void backup_read_stored(struct log_job *stored)
+{
+    struct log_piece_read *read =
+        &container_of(stored, struct backup_read, stored)->read;
+    struct log_range range;
+
+    read->err = log_read(read->log, read->from, read->max_bytes, true, &range);
+    if (read->err) {
+        return;
+    }
+    read->bytes = mem_realloc(read->bytes, range.bytes + 1);
+    if (range.bytes > 0) {
+        read->err = log_range_read(&range, read->bytes, NULL);
+        log_range_unpin(&range);
+    }
+    if (!read->err) {
+        backup_read_cut(read, range.bytes);
+    }
+}
+
+static int64_t backup_now_ms(void)
+{
+    return env_now_ms(loop_env(loop_current()));
+}
+
+static void backup_read_stored_done(struct log_job *stored)
+{
+    struct backup_read *job = container_of(stored, struct backup_read, stored);
+
+    if (job->read.err == ERR_LOADING && backup_now_ms() < job->gives_up_ms &&
+        log_job_retry(stored)) {
+        return;
+    }
+    if (job->read.err) {
+        job->problem = "has moved these records to the store, and cannot read "
+                       "them there: see `tidemark cluster status`";
+    }
+    call_return(&job->owner);
+}
+
+/* Only the offsets below the start for clients are deleted. */
+static void backup_read_below(struct backup_read *job)
+{
+    struct log_piece_read *read = &job->read;
+    int64_t start = log_start_offset(read->log);
+
+    if (read->from < start) {
+        read->piece.to = MIN(read->piece.to, start);
+        call_return(&job->owner);
+        return;
+    }
+    job->gives_up_ms = backup_now_ms() + BACKUP_STORE_WAIT_MS;
+    job->stored = (struct log_job){.log = read->log,
+                                   .run = backup_read_stored,
+                                   .done = backup_read_stored_done};
+    log_job_submit(&job->stored);
+}
+
 static void backup_read_done(struct log_piece_read *read)
 {
     struct backup_read *job = container_of(read, struct backup_read, read);
@@ -299,7 +380,11 @@ static void backup_read_done(struct log_piece_read *read)
     } else {
         job->reach = log_compact_reach(read->log);
     }
-    call_return(&job->owner);
+    if (job->problem == NULL && read->piece.kind == LOG_PIECE_BELOW_START) {
+        backup_read_below(job);
+    } else {
+        call_return(&job->owner);
+    }
 }
 
 /* On the replica's loop. An answer with "to" equal to "from" means that nothing

@@ -13,6 +13,7 @@
 #include "tools/client/ask_files.h"
 #include "metadata/model/seal_key.h"
 #include "tools/backup/reread.h"
+#include "tools/backup/tiered.h"
 #include "base/mem.h"
 #include "base/memtext.h"
 #include "tools/client/client_topic.h"
@@ -214,6 +215,7 @@ static enum err backup_add(struct backup *b, const struct topic *topic,
         .index = index,
         .known_epoch = topic->partitions[index].leader_epoch};
     job->is_compacted = backup_is_compacted(topic);
+    job->stored_end = backup_stored_end(topic, index);
     if (old != NULL && uuid_eq(old->topic_id, topic->id)) {
         job->files = manifest_add_copy(&b->run, old);
     } else {
@@ -328,6 +330,7 @@ static enum err backup_commit(struct backup *b, struct str lacks,
     if (!err) {
         store_summarize(&final, summary);
         summary->copied_bytes = b->copied_bytes;
+        tiered_note_backup(&b->state, &b->options->report);
     }
     manifest_fini(&final);
     return err;

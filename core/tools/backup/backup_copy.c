@@ -131,7 +131,7 @@ static enum err copy_compare(struct backup *b, const struct backup_job *job,
     struct backup_walk walk;
     enum err err = ERR_NONE;
 
-    if (leader->damaged >= 0 && leader->damaged < p->end) {
+    if (leader->damaged >= job->stored_end && leader->damaged < p->end) {
         err = copy_peek(b, job, leader->damaged, &walk, why);
     }
     if (!err && p->count > 0 && p->end < leader->written) {
@@ -347,6 +347,18 @@ static int64_t copy_reach_max(const struct backup *b,
                : 0;
 }
 
+/* Once tiering is switched off, the disks may have records that an earlier run
+ * has left to the store. */
+static void copy_take_moment(const struct backup *b, struct backup_job *job)
+{
+    job->has_moment = true;
+    job->moment = job->origin.leader;
+    job->moment.start = MAX(job->moment.start, job->stored_end);
+    job->reach_max = copy_reach_max(b, job);
+    job->is_damaged |= !uuid_is_zero(b->state.tier.id) &&
+                       job->files->start > job->moment.start;
+}
+
 static enum err copy_look(struct backup *b, struct why *why)
 {
     const struct brokers *brokers = b->origin.state.brokers;
@@ -362,9 +374,7 @@ static enum err copy_look(struct backup *b, struct why *why)
         struct backup_job *job = &b->jobs[i];
 
         if (job->origin.is_known && !job->has_moment) {
-            job->has_moment = true;
-            job->moment = job->origin.leader;
-            job->reach_max = copy_reach_max(b, job);
+            copy_take_moment(b, job);
         }
     }
     b->looked_ms = client_now_ms();

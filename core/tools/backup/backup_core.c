@@ -4,6 +4,17 @@
 #include "base/bytes.h"
 #include "wire/batch.h"
 
+/* A topic that is being switched off keeps only its local records. */
+int64_t backup_stored_end(const struct topic *topic, int32_t index)
+{
+    const struct topic_partition *p = &topic->partitions[index];
+
+    if (p->tier == NULL) {
+        return 0;
+    }
+    return topic->settings.is_tiered ? p->tier->tiered_end : p->start.offset;
+}
+
 enum backup_verdict backup_judge(const struct manifest_partition *p,
                                  const struct backup_leader *leader)
 {

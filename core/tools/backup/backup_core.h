@@ -3,6 +3,7 @@
 #ifndef BACKUP_BACKUP_CORE_H
 #define BACKUP_BACKUP_CORE_H
 
+#include "metadata/model/topic_core.h"
 #include "tools/backup/manifest_core.h"
 
 enum { BACKUP_SEGMENT_BYTES = 64 << 20 };
@@ -19,6 +20,10 @@ struct backup_leader {
     int64_t damaged;   /* the first offset that it lacks; -1: none */
     int64_t bytes;
 };
+
+/* The offset below which a backup leaves a partition's records to the store,
+ * and the local start of its restore; 0: the partition is not tiered. */
+int64_t backup_stored_end(const struct topic *topic, int32_t index);
 
 enum backup_verdict {
     BACKUP_APPEND,    /* the backup is a beginning of the leader's log */

@@ -21,6 +21,7 @@ struct backup_job {
     bool is_compacted; /* by its topic's cleanup.policy */
     bool is_damaged;   /* in the backup: it must be copied again */
     bool has_moment;
+    int64_t stored_end;          /* see backup_stored_end() */
     struct backup_leader moment; /* the leader's first report in this run */
     int64_t reach_max; /* compaction up to here keeps the moment's state */
     int32_t restarts;  /* because tombstones went while it was copied */

@@ -75,6 +75,9 @@ static void listing_add(void *arg, const char *name, bool is_folder)
         copy.topic_id = listing_mend_id(listing, copy.topic, extent.topic_id);
         copy.end = MAX(extent.end, redo_end_of(listing->redo, str_of(name)));
         copy.last_epoch = extent.last_epoch;
+        if (small_files_load_start(disk_real(), path, &copy.start, NULL)) {
+            copy.start = -1;
+        }
         copy.is_damaged = extent.is_damaged;
         copy.is_older = listing->is_older ||
                         extent.end < redo_start_of(listing->redo, str_of(name));

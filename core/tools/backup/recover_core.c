@@ -2,7 +2,8 @@
  * they can express; drafts change the partitions. */
 #include "tools/backup/recover_core.h"
 
-#include "metadata/state/draft_core.h"
+#include "tools/backup/backup_core.h"
+#include "metadata/state/tier_draft_core.h"
 #include "metadata/state/schema_ids_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/defaults_core.h"
@@ -259,6 +260,25 @@ static enum recover_fate rewrite_fate(const struct rewrite *r,
     return is_complete ? RECOVER_IN_SYNC : RECOVER_BEHIND;
 }
 
+/* The store overrules a copy that ends below it, or that has missed its last
+ * leader epoch. */
+static void rewrite_describe_tier(const struct tier_partition *tier,
+                                  const struct recover_copy *copy,
+                                  struct recover_partition *out)
+{
+    const struct tier_object *last =
+        tier_partition_find(tier, tier->tiered_end - 1);
+
+    if (out->end < tier->tiered_end ||
+        (last != NULL && copy->last_epoch >= 0 &&
+         copy->last_epoch < last->leader_epoch)) {
+        out->end = tier->tiered_end;
+    } else if (copy->start > tier->tiered_end) {
+        out->gap_from = tier->tiered_end;
+        out->gap_to = copy->start;
+    }
+}
+
 static void rewrite_describe(struct rewrite *r, struct str name, int32_t index)
 {
     const struct topic *topic = topics_find(&r->state->topics, name);
@@ -274,6 +294,9 @@ static void rewrite_describe(struct rewrite *r, struct str name, int32_t index)
                                       .fate = rewrite_fate(r, p, copy),
                                       .others = others};
     out->end = out->fate <= RECOVER_EMPTY ? -1 : copy->end;
+    if (p->tier != NULL && out->fate != RECOVER_OFFLINE) {
+        rewrite_describe_tier(p->tier, copy, out);
+    }
     for (int32_t i = 0; i < p->replicas_count; i++) {
         if (p->replicas[i] != r->input->node_id) {
             others[out->others_count++] = p->replicas[i];
@@ -329,11 +352,55 @@ static void rewrite_put(struct draft *draft, int32_t index,
     p.tier = draft->partitions[index].tier;
     if (p.tier != NULL) {
         p.start = draft->partitions[index].start;
+    } else if (draft->is_tiered) {
+        p.start = (struct topic_start){true, TOPIC_START_PENDING};
     }
     draft->partitions[index] = p;
     if (draft->lanes != NULL) {
         p.partition_epoch = draft->journals[index].partition_epoch + 1;
         draft->journals[index] = topic_partition_untiered(&p);
+    }
+}
+
+/* Adds a lost object, so that the objects have no gap. */
+static void rewrite_fill_gap(const struct rewrite *r, struct draft *draft,
+                             const struct recover_partition *fate)
+{
+    struct tier_partition *tier = tier_draft_edit(draft, fate->index);
+    struct tier_object *lost = tier_object_new(
+        tier_partition_at(tier, tier->objects.count - 1), draft->topic->name);
+
+    lost->first_offset = lost->records_end = fate->gap_from;
+    lost->end_offset = fate->gap_to;
+    lost->bytes = 1;
+    lost->oldest_at_ms = -1;
+    lost->index = (int64_t)r->state->index;
+    lost->state = TIER_LOST;
+    tier_draft_write(r->rows, lost);
+    tier_partition_insert(tier, tier->objects.count, lost);
+    tier_partition_set_spans(tier, NULL, 0);
+    tier->tiered_end = fate->gap_to;
+    r->state->tier.objects_count++;
+}
+
+/* A backup has a gap if retention has passed all objects during its run. A
+ * broker has one if its metadata is older than its log. */
+static void rewrite_tier(const struct rewrite *r, struct draft *draft,
+                         const struct recover_partition *fate)
+{
+    struct topic_partition *p = &draft->partitions[fate->index];
+
+    if (r->input->is_restore) {
+        p->start.offset = backup_stored_end(draft->topic, fate->index);
+    }
+    if (fate->gap_to == 0) {
+        return;
+    }
+    p->start.offset = fate->gap_to;
+    if (r->input->is_restore || !tier_has_objects(p->tier)) {
+        tier_draft_raise_start(draft, fate->index, fate->gap_to);
+    } else {
+        rewrite_fill_gap(r, draft, fate);
     }
 }
 
@@ -361,6 +428,9 @@ static void rewrite_lead(struct rewrite *r, struct draft *draft,
                     .replicas_count = 1,
                     .isr = &r->input->node_id,
                     .isr_count = 1});
+    if (old->tier != NULL) {
+        rewrite_tier(r, draft, fate);
+    }
 }
 
 static void rewrite_take_offline(struct rewrite *r, struct draft *draft,
@@ -753,6 +823,7 @@ enum err recover_core_apply(struct state *state,
     if (err) {
         return err;
     }
+    report->has_store = !uuid_is_zero(state->tier.id);
     rewrite_survey(&r);
     err = rewrite_members(&r);
     err = err ? err : rewrite_defaults(&r);

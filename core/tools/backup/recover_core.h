@@ -6,7 +6,9 @@
  *
  * The old cluster may have gone on without this broker, and clients remember
  * what it told them. So leader epochs, producer ids and schema ids jump far
- * ahead. Pure. */
+ * ahead.
+ *
+ * Tiered partitions keep their objects, and continue behind them. Pure. */
 #ifndef BACKUP_RECOVER_CORE_H
 #define BACKUP_RECOVER_CORE_H
 
@@ -17,6 +19,7 @@ struct recover_copy {
     struct str topic;
     int32_t partition;
     struct uuid topic_id; /* zero: the folder does not say */
+    int64_t start;        /* its stored start; -1 or 0: it has none */
     int64_t end;
     int32_t last_epoch; /* -1: unknown */
     bool is_damaged;
@@ -54,6 +57,9 @@ struct recover_partition {
     int64_t end;           /* -1: there is no copy here */
     const int32_t *others; /* the other brokers that had a replica */
     int32_t others_count;
+    /* Offsets behind its last object, and before the start of this copy. */
+    int64_t gap_from;
+    int64_t gap_to;
 };
 
 /* A group may have read these records since its offsets were stored. */
@@ -72,6 +78,7 @@ struct recover_report {
     size_t backlogs_count;
     struct str *adopted; /* topics that were rebuilt from their folders */
     size_t adopted_count;
+    bool has_store; /* which the new cluster must claim */
 };
 
 /* For qsort(): by topic, then by partition. */

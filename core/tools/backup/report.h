@@ -24,6 +24,7 @@ struct report_summary {
     int64_t lacking;    /* partitions that lost records during the run */
     int64_t bytes;
     int64_t copied_bytes; /* by this run */
+    bool has_store;       /* of a restore: its cluster had one */
 };
 
 #endif

@@ -11,12 +11,15 @@
 #include "tools/backup/recover.h"
 #include "tools/backup/reread.h"
 #include "tools/backup/restore_logs.h"
+#include "tools/backup/tiered.h"
 #include "tools/backup/tree.h"
 #include "base/mem.h"
 #include "metadata/db/db.h"
 #include "metadata/db/db_copy.h"
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define RESTORE_LOCK ".lock" /* the one that a broker takes */
@@ -32,6 +35,7 @@ struct restore {
     const char *draft; /* FOLDER/restore.unfinished */
     struct stat owner; /* of FOLDER */
     int lock_fd;
+    char *download; /* the temporary folder of a store's meta.db */
 };
 
 static const char *restore_path(struct restore *r, const char *folder,
@@ -116,6 +120,7 @@ static enum err restore_check(struct restore *r, struct why *why)
     } else {
         restore_note_deleted(r);
         restore_read_key(r);
+        tiered_note_backup(&r->state, report);
     }
     for (size_t i = 0; i < manifest->count; i++) {
         const struct manifest_partition *p = manifest->partitions[i];
@@ -290,33 +295,83 @@ static enum err restore_write(struct restore *r, struct why *why)
                    cause.text);
 }
 
+static enum err restore_open_backup(struct restore *r,
+                                    struct report_summary *summary,
+                                    struct why *why)
+{
+    const struct restore_options *options = r->options;
+    enum err err = store_open_reader(&r->store, options->folder, why);
+
+    if (!err && options->data_folder != NULL) {
+        err = restore_check_empty(r, why);
+    }
+    err = err ? err : restore_check(r, why);
+    err =
+        err ? err
+            : store_report_lacks(&r->store, &options->report, &r->lacking, why);
+    store_summarize(&r->store.finished, summary);
+    summary->lacking = r->lacking;
+    return err;
+}
+
+static enum err restore_open_tier(struct restore *r,
+                                  struct report_summary *summary,
+                                  struct why *why)
+{
+    const struct restore_options *options = r->options;
+    const char *base = getenv("TMPDIR");
+    enum err err =
+        options->data_folder == NULL ? ERR_NONE : restore_check_empty(r, why);
+
+    if (err) {
+        return err;
+    }
+    base = base != NULL && base[0] != '\0' ? base : "/tmp";
+    r->download = mem_printf("%s/tidemark-XXXXXX", base);
+    if (mkdtemp(r->download) == NULL) {
+        return why_set(why, ERR_DISK,
+                       "could not make a folder in \"%s\" for a copy of the "
+                       "metadata: %s; name another with TMPDIR",
+                       base, strerror(errno));
+    }
+    r->store.folder = r->download;
+    r->store.finished.began_ms = (int64_t)time(NULL) * 1000;
+    err = tiered_fetch_meta(options->tier,
+                            restore_path(r, r->download, STORE_META), &r->state,
+                            why);
+    r->has_state = !err;
+    if (!err) {
+        tiered_note_restore(&r->state, &options->report, summary);
+    }
+    return err;
+}
+
 enum err restore_run(const struct restore_options *options,
                      struct report_summary *summary, struct why *why)
 {
-    struct restore r = {.options = options, .lock_fd = -1};
-    enum err err = store_open_reader(&r.store, options->folder, why);
+    struct restore r = {.options = options, .store.lock_fd = -1, .lock_fd = -1};
+    enum err err;
 
-    if (!err && options->data_folder != NULL) {
+    if (options->data_folder != NULL) {
         r.draft = restore_path(&r, options->data_folder, RESTORE_UNFINISHED);
-        err = restore_check_empty(&r, why);
     }
-    err = err ? err : restore_check(&r, why);
-    err = err ? err
-              : store_report_lacks(&r.store, &options->report, &r.lacking, why);
+    err = options->tier != NULL ? restore_open_tier(&r, summary, why)
+                                : restore_open_backup(&r, summary, why);
     if (!err && options->data_folder != NULL) {
         err = restore_write(&r, why);
     }
-    if (!err) {
-        store_summarize(&r.store.finished, summary);
-        summary->lacking = r.lacking;
+    if (r.download != NULL && r.store.folder != NULL) {
+        (void)!tree_remove(r.download, NULL);
     }
     if (r.has_state) {
+        summary->has_store = !uuid_is_zero(r.state.tier.id);
         state_fini(&r.state);
     }
     if (r.lock_fd >= 0) {
         close(r.lock_fd);
     }
     store_release(&r.store);
+    mem_free(r.download);
     arena_reset(&r.arena);
     return err;
 }

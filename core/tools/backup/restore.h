@@ -6,8 +6,13 @@
 #include "base/err.h"
 #include "server/broker/folder_marks.h"
 
+struct store_options;
+
 struct restore_options {
-    const char *folder;      /* of the backup */
+    const char *folder; /* of the backup */
+    /* In its place: the store's copy of meta.db is a backup without records,
+     * and of an unknown time. */
+    const struct store_options *tier;
     const char *data_folder; /* NULL: only check */
     int32_t node_id;
     struct report report;
@@ -17,7 +22,7 @@ struct restore_options {
  * of the data folder.
  * Errors: ERR_DAMAGED (each damaged file was reported), ERR_EXISTS (the data
  *         folder is not empty), ERR_CANCELLED, ERR_FULL, and those of
- *         store_open_reader(). */
+ *         store_open_reader() and tiered_fetch_meta(). */
 MUST_USE enum err restore_run(const struct restore_options *options,
                               struct report_summary *summary, struct why *why);
 

@@ -102,11 +102,13 @@ static struct log_config restorer_config(const struct topic_settings *settings)
 }
 
 /* A topic that was deleted during the backup has no files. A journal starts
- * empty, because it holds only the state of producers. */
+ * empty, because it holds only the state of producers. A log begins behind the
+ * records that the store has, also if its files are missing or old. */
 static void restorer_choose_files(struct restorer *r, const char *name)
 {
     const struct manifest_partition *files =
         manifest_find(&r->store->finished, str_of(name));
+    const struct tier_partition *tier = r->topic->partitions[r->index].tier;
 
     r->files = files != NULL ? *files : (struct manifest_partition){0};
     if (r->topic->is_lanes) {
@@ -122,6 +124,10 @@ static void restorer_choose_files(struct restorer *r, const char *name)
         .leader_epoch = r->topic->partitions[r->index].leader_epoch,
         .is_incomplete = r->files.is_incomplete,
         .now_ms = r->store->finished.began_ms};
+    r->files.start = MAX(r->files.start, backup_stored_end(r->topic, r->index));
+    if (tier != NULL && r->files.start == tier->tiered_end) {
+        restore_txns_continue(&r->txns, tier);
+    }
 }
 
 static enum err restorer_open(struct restorer *r, struct why *why)

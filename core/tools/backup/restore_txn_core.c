@@ -53,6 +53,38 @@ restore_txns_find_committing(const struct restore_txns *txns, int64_t client)
                : NULL;
 }
 
+void restore_txns_continue(struct restore_txns *txns,
+                           const struct tier_partition *tier)
+{
+    if (tier->spans_count == 0 || !tier_has_objects(tier)) {
+        return;
+    }
+    txns->tier = tier;
+    txns->end = tier->tiered_end;
+    txns->last_epoch =
+        tier_partition_at(tier, tier->objects.count - 1)->leader_epoch;
+    for (int32_t i = 0; i < tier->spans_count; i++) {
+        (void)open_txns_note_data(&txns->open, tier->spans[i].producer_id,
+                                  tier->spans[i].producer_epoch, txns->end - 1);
+    }
+}
+
+/* NULL: the transaction did not begin in the store. */
+static const struct tier_span *
+restore_txns_find_span(const struct restore_txns *txns,
+                       const struct open_txn *open)
+{
+    const struct tier_partition *tier = txns->tier;
+
+    for (int32_t i = 0; tier != NULL && i < tier->spans_count; i++) {
+        if (tier->spans[i].producer_id == open->producer_id &&
+            open->first_offset < tier->tiered_end) {
+            return &tier->spans[i];
+        }
+    }
+    return NULL;
+}
+
 void restore_txns_follow(struct restore_txns *txns,
                          const struct batch_header *h,
                          const struct control_marker *marker)
@@ -107,6 +139,7 @@ bool restore_txns_close(struct restore_txns *txns, uint8_t out[MARKER_BYTES])
 {
     struct control_marker marker = {.type = CONTROL_ABORT,
                                     .timestamp = txns->now_ms};
+    const struct tier_span *span;
     struct aborted_txn ended;
     struct open_txn open;
     int64_t client;
@@ -116,9 +149,12 @@ bool restore_txns_close(struct restore_txns *txns, uint8_t out[MARKER_BYTES])
     }
     open = txns->open.items[0];
     client = lane_id_client(open.producer_id);
-    if (!txns->is_incomplete &&
-        restore_txns_find_committing(txns, client) != NULL &&
-        !restore_txns_is_next(txns, &open)) {
+    span = restore_txns_find_span(txns, &open);
+    if (span != NULL) {
+        marker.type = span->is_committed ? CONTROL_COMMIT : CONTROL_ABORT;
+    } else if (!txns->is_incomplete &&
+               restore_txns_find_committing(txns, client) != NULL &&
+               !restore_txns_is_next(txns, &open)) {
         marker.type = CONTROL_COMMIT;
     }
     marker_write(out, open.producer_id, open.producer_epoch, &marker);

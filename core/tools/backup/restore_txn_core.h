@@ -7,7 +7,8 @@
  * become ABORT markers. A marker names its transaction: the field for the
  * coordinator's epoch holds the low 31 bits of the serial.
  *
- * Transactions that are open at the end get a marker too. Pure. */
+ * Transactions that are open at the end get a marker too. One that began in the
+ * store keeps the outcome that it has there. Pure. */
 #ifndef BACKUP_RESTORE_TXN_CORE_H
 #define BACKUP_RESTORE_TXN_CORE_H
 
@@ -28,7 +29,13 @@ struct restore_txns {
     struct open_txns marked;
     int64_t end;
     int32_t last_epoch;
+    const struct tier_partition *tier;
 };
+
+/* Before the first batch of a log that continues these objects. tier: borrowed.
+ */
+void restore_txns_continue(struct restore_txns *txns,
+                           const struct tier_partition *tier);
 
 /* Notes the next checked batch, unless it is a repeat. marker: NULL if the
  * batch has data. A recovery needs only this and restore_txns_is_next(). */

@@ -7,6 +7,7 @@
 #include "base/jsonwrite.h"
 #include "base/streams.h"
 #include "base/units.h"
+#include "config/settings/settings.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/cluster/ops_commands.h"
@@ -105,7 +106,8 @@ static void output_summary(const struct args *args, const char *verb,
 
     if (args_has(args, "json")) {
         JSON_ROW(stdout, JSON_WORD("kind", "summary"),
-                 JSON_NUMBER("began_at", summary->began_ms),
+                 JSON_NULL_IF(summary->began_ms == 0,
+                              JSON_NUMBER("began_at", summary->began_ms)),
                  JSON_NUMBER("partitions", summary->partitions),
                  JSON_NUMBER("incomplete", summary->incomplete),
                  JSON_NUMBER("lacking", summary->lacking),
@@ -113,11 +115,12 @@ static void output_summary(const struct args *args, const char *verb,
                  JSON_NUMBER("copied_bytes", summary->copied_bytes));
         return;
     }
-    printf("%s %s partition%s, %s, as of %s.\n", verb,
+    printf("%s %s partition%s, %s%s%s.\n", verb,
            print_number(args->arena, summary->partitions).ptr,
            summary->partitions == 1 ? "" : "s",
            units_size_about(args->arena, summary->bytes),
-           print_time(summary->began_ms, time));
+           summary->began_ms == 0 ? " in the store" : ", as of ",
+           summary->began_ms == 0 ? "" : print_time(summary->began_ms, time));
 }
 
 static void backup_read_limits(struct cli *cli, struct backup_options *options)
@@ -208,7 +211,8 @@ int backup_verb(const struct args *args)
     return cli_end(&cli);
 }
 
-static void restore_show_next(const struct restore_options *options)
+static void restore_show_next(const struct restore_options *options,
+                              const struct report_summary *summary)
 {
     struct stat info;
 
@@ -222,53 +226,114 @@ static void restore_show_next(const struct restore_options *options)
            "new cluster of one broker, so its backups need a new folder.\n"
            "Restart all consumers and transactional producers.\n",
            options->node_id);
+    if (options->tier != NULL) {
+        printf("Leave cluster.peers and cluster.id out of its config at first; "
+               "then add brokers with empty data folders.\n");
+    }
+    if (summary->has_store) {
+        printf("Give the broker the same `tier`. It only reads the store, so a "
+               "drill is harmless. If the old cluster is gone for good, run "
+               "`tidemark tier claim`, which also reports missing objects.\n");
+    }
 }
 
 static const char *restore_verdict(const struct report_summary *summary)
 {
+    if (summary->began_ms == 0) {
+        return "The store's metadata can be restored:";
+    }
     return summary->incomplete + summary->lacking == 0
                ? "The backup is whole:"
                : "The backup can be restored, but lacks records (see the "
                  "notes):";
 }
 
-int restore_verb(const struct args *args)
+/* Takes the store from the config, and the defaults of --data and --node-id.
+ * NULL: the command has failed. */
+static struct settings *restore_read_config(struct cli *cli,
+                                            struct restore_options *options)
 {
-    struct restore_options options = {.folder = args->operands[0],
-                                      .data_folder = args_value(args, "data")};
+    struct settings_input input = {.config_path =
+                                       args_value(cli->args, "config"),
+                                   .skips_broken_plugins = true,
+                                   .skips_plugin_checks = true};
+    struct settings *settings;
+
+    if (settings_open(&input, "nothing was restored", &settings)) {
+        cli_take_code(cli, ARGS_FAILED);
+        return NULL;
+    }
+    if (!settings->tier.is_set) {
+        cli_fail(cli, "the config has no `tier`: name the config of the lost "
+                      "cluster with --config");
+    }
+    options->tier = &settings->tier.store;
+    options->node_id = settings->node.id;
+    if (options->data_folder == NULL) {
+        options->data_folder = settings->node.data_dir;
+    }
+    return settings;
+}
+
+static void restore_perform(struct cli *cli, struct restore_options *options)
+{
+    const struct args *args = cli->args;
     bool is_check = args_has(args, "check");
     struct report_summary summary = {0};
     struct backup_output out;
-    struct cli cli = {.args = args};
     enum err err;
+
+    options->node_id =
+        (int32_t)cli_number(cli, "node-id", 0, INT32_MAX - 1, options->node_id);
+    if (is_check) {
+        options->data_folder = NULL;
+    } else if (options->data_folder == NULL ||
+               options->data_folder[0] == '\0') {
+        cli_misuse(cli, "name the new data folder with --data, or say --check");
+    }
+    if (!cli_is_ok(cli)) {
+        return;
+    }
+    options->report = output_open(args, &out);
+    err = restore_run(options, &summary, &cli->why);
+    output_clear_bar(&out);
+    fflush(stdout);
+    if (!cli_check(cli, err)) {
+        return;
+    }
+    output_summary(args, is_check ? restore_verdict(&summary) : "Restored",
+                   &summary);
+    if (!is_check && !out.is_json) {
+        restore_show_next(options, &summary);
+    }
+}
+
+int restore_verb(const struct args *args)
+{
+    struct restore_options options = {.data_folder = args_value(args, "data"),
+                                      .node_id = 1};
+    bool is_from_tier = args_has(args, "from-tier");
+    struct settings *settings = NULL;
+    struct cli cli = {.args = args};
 
     if (cli_refuses_profile(args,
                             "copy the backup to the new broker's machine, "
                             "and run it there")) {
         return ARGS_MISUSED;
     }
-    options.node_id = (int32_t)cli_number(&cli, "node-id", 0, INT32_MAX - 1, 1);
-    if (is_check) {
-        options.data_folder = NULL;
-    } else if (options.data_folder == NULL || options.data_folder[0] == '\0') {
-        cli_misuse(&cli,
-                   "name the new data folder with --data, or say --check");
-        return cli_end(&cli);
+    if (is_from_tier == (args->operand_count > 0)) {
+        cli_misuse(&cli, "give either the folder of a BACKUP, or --from-tier");
+    } else if (is_from_tier) {
+        settings = restore_read_config(&cli, &options);
+    } else if (args_has(args, "config")) {
+        cli_misuse(&cli, "--config is only for --from-tier: name the new data "
+                         "folder with --data");
+    } else {
+        options.folder = args->operands[0];
     }
-    if (!cli_is_ok(&cli)) {
-        return cli_end(&cli);
+    if (cli_is_ok(&cli)) {
+        restore_perform(&cli, &options);
     }
-    options.report = output_open(args, &out);
-    err = restore_run(&options, &summary, &cli.why);
-    output_clear_bar(&out);
-    fflush(stdout);
-    if (!cli_check(&cli, err)) {
-        return cli_end(&cli);
-    }
-    output_summary(args, is_check ? restore_verdict(&summary) : "Restored",
-                   &summary);
-    if (!is_check && !out.is_json) {
-        restore_show_next(&options);
-    }
+    settings_free(settings);
     return cli_end(&cli);
 }

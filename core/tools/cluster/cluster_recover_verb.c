@@ -172,6 +172,31 @@ static void recover_print_partitions(struct telling *t)
     }
 }
 
+static void recover_print_store(struct telling *t)
+{
+    const struct recover_report *report = &t->recovery->report;
+
+    for (size_t i = 0; i < report->partitions_count; i++) {
+        const struct recover_partition *p = &report->partitions[i];
+
+        if (p->gap_to > 0) {
+            recover_warn(
+                t,
+                arena_printf(&t->arena,
+                             "offsets %lld to %lld of %s-%d are lost: this "
+                             "disk lacks them, and its metadata is too old "
+                             "to list them in the store",
+                             (long long)p->gap_from, (long long)p->gap_to - 1,
+                             p->topic.ptr, p->index));
+        }
+    }
+    if (report->has_store) {
+        recover_warn(t, STR_LIT("the new cluster can only read the store of "
+                                "tiered storage, until you run `tidemark tier "
+                                "claim`"));
+    }
+}
+
 static void recover_print_offsets(const struct telling *t)
 {
     struct cut_positions lowered = t->recovery->report.lowered;
@@ -243,6 +268,7 @@ static void recover_print_plan(struct telling *t)
     recover_print_head(t);
     recover_print_sources(t);
     recover_print_partitions(t);
+    recover_print_store(t);
     recover_print_offsets(t);
     fflush(stdout);
     recover_check_peers(t);

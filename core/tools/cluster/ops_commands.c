@@ -42,8 +42,20 @@ static const struct args_option restore_options[] = {
     {"data", "FOLDER", "the data folder to make; new or empty"},
     {"node-id", "ID", "the node.id of its broker (default: 1)"},
     {"check", NULL, "only check the backup"},
+    {"from-tier", NULL,
+     "in place of BACKUP: the uploaded records and the\n"
+     "metadata in the store of tiered storage"},
+    {"config", "FILE",
+     "with --from-tier: names the store, and the defaults\n"
+     "of --data and --node-id"},
     CLI_JSON,
     CLI_NO_PROFILE,
+};
+
+static const struct args_option tier_claim_options[] = {
+    CLI_CHANGE,
+    CLI_JSON,
+    CLI_DATA,
 };
 
 static const struct args_option log_dump_options[] = {
@@ -181,17 +193,30 @@ static const struct args_command ops_table[] = {
      OPTIONS(backup_options),
      .run = backup_verb},
     {.name = "restore",
-     .operands = "BACKUP",
-     .operands_min = 1,
+     .operands = "[BACKUP]",
      .operands_max = 1,
-     .about = "Checks a backup and makes a data folder of it. The result is a "
-              "new cluster of\none broker, to which other brokers can be "
-              "added.\n\n"
-              "Exits with 1 if the backup is damaged.",
+     .about =
+         "Checks a backup and makes a data folder of it. The result is a "
+         "new cluster of\none broker, to which other brokers can be "
+         "added.\n\n"
+         "If all disks are lost and there is no backup:\n"
+         "  tidemark restore --from-tier --config /etc/tidemark/config.lua\n\n"
+         "Exits with 1 if the backup is damaged.",
      .example =
          "tidemark restore /mnt/backup/tidemark --data /var/lib/tidemark",
      OPTIONS(restore_options),
      .run = restore_verb},
+    {.name = "tier claim",
+     .about = "Takes over the store of tiered storage. A restored or recovered "
+              "cluster can\nonly read its store until then; afterwards, the "
+              "former owner can only read it.\nChecks each object, and asks "
+              "first.\n\n"
+              "It also writes a missing or damaged object `owner` again. If "
+              "the store is lost\nand tiering is off for all topics, it begins "
+              "a new store.",
+     .example = "tidemark tier claim --dry-run",
+     OPTIONS(tier_claim_options),
+     .run = tier_verb_claim},
     {.name = "log dump",
      .operands = "FOLDER",
      .operands_min = 1,

@@ -9,6 +9,7 @@ extern const struct args_group ops_commands;
 /* Each verb returns its exit code. */
 int backup_verb(const struct args *args);
 int restore_verb(const struct args *args);
+int tier_verb_claim(const struct args *args);
 int cluster_verb_status(const struct args *args);
 int cluster_verb_join(const struct args *args);
 int cluster_verb_leave(const struct args *args);
