@@ -25,10 +25,10 @@ recover(struct world *w, const struct recover_copy *copies, size_t count)
 static void each_partition_gets_its_fate(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("t"), 0, world_id('T'), 10, 40, false, false, NULL, 0},
-        {STR_LIT("t"), 1, world_id('T'), 11, 0, false, false, NULL, 0},
-        {STR_LIT("t"), 2, world_id('T'), 12, 0, true, false, NULL, 0},
-        {STR_LIT("t"), 3, world_id('X'), 13, 0, false, false, NULL, 0}};
+        {STR_LIT("t"), 0, world_id('T'), 0, 10, 40, false, false, NULL, 0},
+        {STR_LIT("t"), 1, world_id('T'), 0, 11, 0, false, false, NULL, 0},
+        {STR_LIT("t"), 2, world_id('T'), 0, 12, 0, true, false, NULL, 0},
+        {STR_LIT("t"), 3, world_id('X'), 0, 13, 0, false, false, NULL, 0}};
     struct recover_report report;
     struct world w = {0};
 
@@ -67,9 +67,10 @@ static void an_offline_partition_moves_here_after_an_election(void **unused)
 static void unknown_folders_become_topics_that_delete_nothing(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("__lanes.t"), 0, world_id('L'), 1, 0, false, false, NULL, 0},
-        {STR_LIT("t"), 2, world_id('T'), 10, 0, false, false, NULL, 0},
-        {STR_LIT("u"), 0, {{0}}, 10, -1, false, false, NULL, 0}};
+        {STR_LIT("__lanes.t"), 0, world_id('L'), 0, 1, 0, false, false, NULL,
+         0},
+        {STR_LIT("t"), 2, world_id('T'), 0, 10, 0, false, false, NULL, 0},
+        {STR_LIT("u"), 0, {{0}}, 0, 10, -1, false, false, NULL, 0}};
     struct recover_report report;
     const struct topic *topic;
     struct world w = {0};
@@ -99,9 +100,9 @@ static void each_new_cluster_id_succeeds_the_earlier_ones(void **unused)
 static void only_a_decided_commit_outlives_a_recovery(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("t"), 0, world_id('T'), 10, 0, false, false, NULL, 0},
-        {STR_LIT("t"), 1, world_id('T'), 11, 0, false, false, NULL, 0},
-        {STR_LIT("t"), 2, world_id('T'), 12, 0, false, false,
+        {STR_LIT("t"), 0, world_id('T'), 0, 10, 0, false, false, NULL, 0},
+        {STR_LIT("t"), 1, world_id('T'), 0, 11, 0, false, false, NULL, 0},
+        {STR_LIT("t"), 2, world_id('T'), 0, 12, 0, false, false,
          &(int64_t){TXN_PREPARE_COMMIT}, 1}};
     const struct transaction *left;
     struct world w = {0};
