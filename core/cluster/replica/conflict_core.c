@@ -56,16 +56,17 @@ static bool conflict_core_has_successor(const struct replica_core *core)
 
 /* Whether the leader can give way without a loss. If it has deleted everything
  * below `shared`, it cannot see what it committed there; but it has committed
- * nothing without a follower that may lead. The follower itself succeeds only a
- * leader without a journal: each of the two might lack one of the two logs. */
+ * nothing without a follower that may lead, and a store keeps its records under
+ * any leader. The follower itself succeeds only a leader without a journal:
+ * each of the two might lack one of the two logs. */
 static bool conflict_core_may_yield(const struct replica_core *core,
                                     const struct replica_follower *follower,
                                     const struct replica_ends *log,
                                     int64_t shared)
 {
     return MIN(core->high_watermark, log->end - log->lost_tail) <= shared &&
-           (shared > log->start || shared == 0 || follower->is_in_sync ||
-            follower->is_in_elr) &&
+           (shared > log->start || shared == 0 || core->history_start >= 0 ||
+            follower->is_in_sync || follower->is_in_elr) &&
            (!core->has_journal || conflict_core_has_successor(core));
 }
 
@@ -127,18 +128,21 @@ static struct replica_conflict conflict_core_find(
     return conflict;
 }
 
-/* Whether the follower has synced the leader's whole log, and more. */
-static bool conflict_core_is_shorter(const struct copy_request_report *report,
+/* Whether the follower has synced the leader's whole log, and more. Stored
+ * records need no comparison: the store overrules a leader with other ones. */
+static bool conflict_core_is_shorter(const struct replica_core *core,
+                                     const struct copy_request_report *report,
                                      const struct replica_ends *log)
 {
     int32_t epoch =
         log->end > log->start ? epochs_of(log->epochs, log->end - 1) : -1;
+    bool is_stored = core->history_start >= 0;
 
-    if (report->durable_end <= log->end || report->start_offset < log->start ||
-        report->start_offset > log->end) {
+    if (report->durable_end <= log->end || report->start_offset > log->end ||
+        (report->start_offset < log->start && !is_stored)) {
         return false;
     }
-    return log->end == 0 ||
+    return log->end == 0 || (is_stored && log->end == log->start) ||
            (epoch >= 0 && (report->last_epoch == epoch ||
                            (report->prior_epoch == epoch &&
                             report->last_epoch_start >= log->end)));
@@ -174,7 +178,7 @@ static bool conflict_core_prefers(const struct replica_core *core,
             follower->is_in_elr) &&
            (!core->is_unconfirmed ||
             conflict_core_can_confirm(core, report, log)) &&
-           conflict_core_is_shorter(report, log);
+           conflict_core_is_shorter(core, report, log);
 }
 
 /* Whether an unconfirmed leader must leave this follower as it is. */

@@ -2,7 +2,8 @@
  *
  * That deletes the last copies outside the store. So the leader first checks
  * that its cluster owns the store, and reads the trailers of the objects back.
- * Only a leader that lacks those records anyway goes without the check. */
+ * So does a leader that lacks those records, since other replicas may have
+ * them. */
 #include "cluster/tier/tier_private.h"
 
 #include "base/mem.h"
@@ -35,14 +36,6 @@ static void local_raised(struct duty *duty)
              topic == NULL ||
                  topic->partitions[duty->task->key.partition].start.offset >=
                      duty->offset);
-}
-
-void local_skip_start(struct duty *duty)
-{
-    duty->offset = wish_needed_start(
-        &duty->task->wish,
-        &duty_topic(duty)->partitions[duty->task->key.partition]);
-    duty_send(duty, COMMAND_RAISE_LOCAL, local_raised);
 }
 
 static void local_check_run(struct store_job *job, struct store_client *client)

@@ -192,7 +192,8 @@ struct owner_check *owner_check_open(struct tier *tier)
 
     check->tier = tier;
     check->timer.fire = owner_fire;
-    check->job = (struct store_job){.run = owner_run, .done = owner_done};
+    check->job = (struct store_job){
+        .run = owner_run, .done = owner_done, .is_urgent = true};
     return check;
 }
 

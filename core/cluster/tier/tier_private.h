@@ -74,7 +74,7 @@ struct cached_block {
 
 /* ---- a leader's duties ---- */
 
-enum duty_kind { DUTY_UPLOAD, DUTY_FREE, DUTY_SKIP, DUTY_KINDS };
+enum duty_kind { DUTY_UPLOAD, DUTY_FREE, DUTY_KINDS };
 
 /* One kind of work for a partition. It runs in steps on the control loop. */
 struct duty {
@@ -257,7 +257,6 @@ void upload_free(struct tier_upload *upload);
 
 /* tier_local.c */
 void local_free_start(struct duty *duty);
-void local_skip_start(struct duty *duty);
 void local_check_free(struct tier_check *check);
 
 #endif

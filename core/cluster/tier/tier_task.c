@@ -7,12 +7,7 @@
 
 #include "base/mem.h"
 
-static const struct {
-    void (*start)(struct duty *duty);
-    int32_t running_max;
-} duty_kinds[] = {[DUTY_UPLOAD] = {upload_start, 4},
-                  [DUTY_FREE] = {local_free_start, 4},
-                  [DUTY_SKIP] = {local_skip_start, 256}};
+enum { DUTY_RUNNING_MAX = 4 }; /* of each kind */
 
 static struct str tier_task_key(const struct tier_key *key)
 {
@@ -64,9 +59,6 @@ static bool duty_is_due(const struct duty *duty)
 
     if (topic == NULL) {
         return false;
-    }
-    if (duty->kind == DUTY_SKIP) {
-        return wish_needed_start(wish, &topic->partitions[index]) > 0;
     }
     if (duty->kind == DUTY_FREE) {
         return tier->standing == TIER_OWNED &&
@@ -149,7 +141,7 @@ static void tier_tasks_drive(struct env_task *drive)
     struct tier *tier = container_of(drive, struct tier, drive);
 
     for (int i = 0; !tier->is_stopped && i < DUTY_KINDS; i++) {
-        while (tier->running_counts[i] < duty_kinds[i].running_max &&
+        while (tier->running_counts[i] < DUTY_RUNNING_MAX &&
                !list_is_empty(&tier->queues[i])) {
             struct duty *duty =
                 container_of(list_pop(&tier->queues[i]), struct duty, node);
@@ -158,7 +150,7 @@ static void tier_tasks_drive(struct env_task *drive)
                 duty->state = DUTY_RUNNING;
                 duty->leader_epoch = duty->task->wish.leader_epoch;
                 tier->running_counts[i]++;
-                duty_kinds[i].start(duty);
+                (i == DUTY_UPLOAD ? upload_start : local_free_start)(duty);
             } else {
                 duty_rest(duty);
             }

@@ -33,6 +33,7 @@ int64_t wish_checked_start(const struct tier_wish *wish,
 {
     const struct topic_partition *p = &topic->partitions[index];
     int32_t first = tier_partition_seek(p->tier, p->start.offset);
+    int64_t lacking_end = MAX(wish->damage_end, wish->own_start);
     int64_t start = 0;
 
     for (int32_t i = first;
@@ -41,20 +42,12 @@ int64_t wish_checked_start(const struct tier_wish *wish,
 
         if (object == NULL ||
             (object->end_offset > wish->expired_end &&
-             MAX(object->first_offset, p->start.offset) >= wish->damage_end)) {
+             MAX(object->first_offset, p->start.offset) >= lacking_end)) {
             break;
         }
         start = object->end_offset;
     }
     return start;
-}
-
-int64_t wish_needed_start(const struct tier_wish *wish,
-                          const struct topic_partition *partition)
-{
-    int64_t start = MIN(wish->own_start, partition->tier->tiered_end);
-
-    return start > partition->start.offset ? start : 0;
 }
 
 /* Two logs that share an epoch at an offset are equal up to there. */

@@ -20,17 +20,14 @@ struct tier_wish {
 /* Whether the partition has nothing that the wish still waits for. */
 bool wish_is_met(const struct tier_wish *wish,
                  const struct topic_partition *partition);
-/* These three take a tiered partition. */
+/* These two take a tiered partition. */
 bool wish_uploads(const struct tier_wish *wish, const struct topic *topic,
                   int32_t index);
-/* The local start for local retention and repair, once the store is checked.
- * It is the end of an object, so that a missing one is still whole on the
- * disks. 0: none is due. */
+/* The local start for local retention, repair or a leader that lacks stored
+ * records, once the store is checked. It is the end of an object, so that a
+ * missing one is still whole on the disks. 0: none is due. */
 int64_t wish_checked_start(const struct tier_wish *wish,
                            const struct topic *topic, int32_t index);
-/* The local start that a leader needs which lacks stored records; 0: none. */
-int64_t wish_needed_start(const struct tier_wish *wish,
-                          const struct topic_partition *partition);
 
 /* A replica's log, as it is about to lead. */
 struct lead_log {

@@ -101,7 +101,8 @@ void store_pool_submit(struct store_pool *pool, struct store_job *job)
 {
     must(pthread_mutex_lock(&pool->lock) == 0);
     if (!pool->is_stopped) {
-        list_push(&pool->waiting, &job->node);
+        (job->is_urgent ? list_push_first : list_push)(&pool->waiting,
+                                                       &job->node);
         pool->jobs_count++;
         if (pool->threads_count < MIN(pool->jobs_count, pool->threads_max)) {
             store_pool_add_thread(pool);

@@ -16,14 +16,15 @@ struct store_pool;
 struct store_job {
     void (*run)(struct store_job *job, struct store_client *client);
     void (*done)(struct store_job *job); /* on the pool's loop */
-    struct list node;                    /* private from here on */
+    bool is_urgent;   /* it begins before the jobs that wait */
+    struct list node; /* private from here on */
     struct mail mail;
 };
 
 /* store: borrowed. name: of the threads; static. */
 struct store_pool *store_pool_open(struct store *store, struct loop *loop,
                                    const char *name, unsigned threads_max);
-/* Any thread. Jobs begin in order. */
+/* Any thread. Jobs that are not urgent begin in order. */
 void store_pool_submit(struct store_pool *pool, struct store_job *job);
 /* No more jobs begin or are sent to the loop. Some may be on their way. */
 void store_pool_stop(struct store_pool *pool);

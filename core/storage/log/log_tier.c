@@ -186,8 +186,12 @@ uint64_t log_untiered_bytes(const struct log *log,
 {
     uint64_t bytes = segment_bytes(segment);
     uint64_t stored = 0;
+    struct log_object first;
 
-    if (segment->base < tiered_end) {
+    if (segment->base < tiered_end &&
+        !log_find_object(log, segment->base, &first)) {
+        stored = bytes; /* unknown, and too few bytes delete nothing */
+    } else if (segment->base < tiered_end) {
         log_each_object(log, segment->base, tiered_end, log_add_bytes, &stored);
     }
     return bytes > stored ? bytes - stored : MIN(bytes, (uint64_t)1);
