@@ -42,6 +42,8 @@ const char *holdup_text(enum holdup_cause cause)
         return "holds its readers at a barrier of keep_order";
     case HOLDUP_TRANSACTION:
         return "has an open transaction";
+    case HOLDUP_STORE:
+        return "waits for the store of tiered storage";
     case HOLDUP_NEW_LEADER:
         return "has a new leader, which producers get 15 s to find";
     case HOLDUP_NO_LEADER:

@@ -25,6 +25,7 @@ enum holdup_cause {
     HOLDUP_MIRROR,
     HOLDUP_BARRIER,
     HOLDUP_TRANSACTION,
+    HOLDUP_STORE, /* of one Fetch; our other clients are told this too */
     /* Refusals: each producer will send its old records at its own time. */
     HOLDUP_NEW_LEADER = 16,
     HOLDUP_NO_LEADER,

@@ -344,6 +344,7 @@ static uint64_t fetch_count_bytes(struct fetch_item *item, struct log *log,
         return 0;
     }
     if (log_reads_store(log, offset)) {
+        item->reads_store = true;
         item->awaits_store = log_is_loading(log, offset);
         return item->awaits_store ? 0 : limit;
     }
@@ -366,6 +367,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->log_start = -1;
     item->diverging_epoch = -1;
     item->is_unsettled = false;
+    item->reads_store = false;
     item->awaits_store = false;
     item->preferred = -1;
     item->err = item->denied != ERR_NONE
@@ -673,9 +675,24 @@ static int16_t fetch_wire_err(const struct fetch *f, enum err err)
                : code;
 }
 
+/* Tells our own clients why a partition has no records, or has failed. */
+static void fetch_note_store(const struct fetch *f, struct fetch_item *item)
+{
+    bool is_held = item->err ? err_wire(item->err) == ERR_KAFKA_STORAGE_ERROR
+                             : item->awaits_store && item->range.bytes == 0;
+
+    if (item->reads_store && is_held &&
+        (f->is_by_worker || lookup_is_by_mirror(f->r) ||
+         lookup_is_by_operator(f->r))) {
+        item->holdup.cause = HOLDUP_STORE;
+        item->holdup.behind_ms = INT64_MAX;
+    }
+}
+
 static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
                               struct fetch_response_partition *out)
 {
+    fetch_note_store(f, item);
     fetch_response_partition_init(out);
     out->partition_index = item->wish->partition;
     out->error_code = fetch_wire_err(f, item->err);

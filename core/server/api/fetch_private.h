@@ -30,6 +30,7 @@ struct fetch_item {
     enum err err;
     int32_t preferred; /* the answer names this broker instead of err; or -1 */
     bool is_unsettled; /* err is only given if the wait ends first */
+    bool reads_store;
     bool awaits_store;
     bool is_view;
     /* The client asks for uncommitted records, which the topic withholds. */
