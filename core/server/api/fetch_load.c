@@ -35,6 +35,7 @@ static void fetch_load_run(struct log_job *job)
     struct fetch *f = container_of(job, struct fetch, load.job);
     struct fetch_item *item = &f->items[f->next_item];
     struct fetch_want want = f->load.want;
+    int64_t local_start = log_local_start(job->log);
     enum err err;
 
     if (item->scan != NULL) {
@@ -48,6 +49,10 @@ static void fetch_load_run(struct log_job *job)
         err = log_read(job->log, want.offset, want.max_bytes, want.whole_first,
                        &item->range);
     }
+    f->load.gap_end =
+        !err && item->range.bytes == 0 && log_reads_store(job->log, want.offset)
+            ? MIN(local_start, f->load.limit)
+            : 0;
     if (!err && f->load.limit != INT64_MAX) {
         err = fetch_load_cut(&item->range, f->load.limit);
     }
@@ -107,6 +112,7 @@ bool fetch_load(struct fetch_item *item, struct fetch_want want, enum err *err)
         return true;
     }
     fetch_load_discard(f);
+    load->gap_end = 0;
     if (want.offset >= item->limit) {
         *err = ERR_NONE;
         return true;
@@ -123,6 +129,7 @@ bool fetch_load(struct fetch_item *item, struct fetch_want want, enum err *err)
         return true;
     }
     fetch_read_drop(item);
+    load->gap_end = 0;
     *err = ERR_NONE;
     if (item->scan == NULL && fetch_load_is_over(f)) {
         return true;

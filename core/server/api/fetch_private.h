@@ -70,6 +70,7 @@ struct fetch_load {
     bool is_stable;
     bool is_ready; /* a reader thread has finished, and the result is unused */
     enum err err;
+    int64_t gap_end;  /* the store has no record from want.offset to here */
     int64_t until_ms; /* for all cold reads; 0: there was none yet */
 };
 

@@ -14,6 +14,7 @@
 #include "plugin/render/replay_core.h"
 #include "plugin/route/route.h"
 #include "plugin/view/skip_marker_core.h"
+#include "storage/log/compact_batch_core.h"
 #include "wire/own_clients.h"
 
 enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
@@ -242,6 +243,40 @@ static bool fetch_read_skip_empty(struct fetch *f, struct fetch_item *item)
     return true;
 }
 
+/* A read of the store steps over lost blocks and batches without records. If
+ * the log ends with them, the client needs a batch to get past them. */
+static void fetch_read_skip_gap(struct fetch *f, struct fetch_item *item)
+{
+    int64_t offset = item->wish->fetch_offset;
+    int32_t count = (int32_t)MIN(f->load.gap_end - offset, INT32_MAX);
+    int32_t epoch = log_epoch_of(replica_log(item->replica), offset);
+    uint8_t *batch = arena_raw(f->r->arena, MARKER_BYTES);
+
+    if (f->r->version >= FETCH_TAKES_EMPTY_VERSION) {
+        compact_header(&(struct batch_header){.base_offset = offset,
+                                              .leader_epoch = epoch,
+                                              .last_offset_delta = count - 1,
+                                              .producer_id = -1,
+                                              .producer_epoch = -1,
+                                              .base_sequence = -1},
+                       batch);
+        item->range.bytes = BATCH_HEADER_BYTES;
+    } else if (skip_marker_write(
+                   session_skip_client(f->r), f->r->version,
+                   &(struct skip_scan){.view_id = item->topic_id,
+                                       .partition = item->wish->partition,
+                                       .leader_epoch = epoch,
+                                       .fetch_offset = offset,
+                                       .scanned_end = offset + count},
+                   batch)) {
+        item->range.bytes = MARKER_BYTES;
+    } else {
+        return;
+    }
+    item->rendered = (const char *)batch;
+    f->read_bytes += item->range.bytes;
+}
+
 /* Reads a partition that needs no scan. */
 static enum flow_verdict fetch_read_range(struct fetch *f,
                                           struct fetch_item *item)
@@ -262,6 +297,9 @@ static enum flow_verdict fetch_read_range(struct fetch *f,
     /* They may have moved since the look: no record lies above them. */
     fetch_note_ends(item);
     if (item->range.bytes == 0) {
+        if (want.whole_first && f->load.gap_end > want.offset) {
+            fetch_read_skip_gap(f, item);
+        }
         return FLOW_NEXT;
     }
     /* The image is read after the log, so it has the codec of every batch. */

@@ -369,6 +369,12 @@ static enum flow_verdict fetch_view_scan(struct fetch_item *item)
         return FLOW_AGAIN;
     }
     scan->state = scan->err ? FETCH_SCAN_DONE : FETCH_SCAN_AT_END;
+    if (f->load.gap_end > want.offset) {
+        scan->covered.scanned_end = f->load.gap_end;
+        scan->covered.leader_epoch =
+            log_epoch_of(replica_log(item->replica), f->load.gap_end - 1);
+        scan->state = FETCH_SCAN_DONE;
+    }
     if (item->range.bytes > 0 && fetch_view_start(item)) {
         return FLOW_AGAIN;
     }
