@@ -2,19 +2,17 @@
 #include "server/queue/queues_private.h"
 
 #include "base/mem.h"
-#include "io/loop/read_work.h"
+#include "storage/log/log_job.h"
 
 /* The pause before a load is tried again, for example because the group is not
  * stored yet, or a new leader waits for its followers. */
 enum { LOAD_PAUSE_MS = 50 };
+enum { LOAD_STORE_PAUSE_MS = 500 };
 
 struct start_search {
-    struct work work;
+    struct log_time_job job;
     struct hosted_queue *queue;
-    struct log *log; /* pinned */
-    int64_t time_ms;
-    int64_t offset; /* the log's end, unless a record is found */
-    enum err err;
+    int64_t end; /* of the readable log */
 };
 
 /* stored: NULL if the load has failed. */
@@ -27,26 +25,18 @@ static void hosted_load_end(struct hosted_queue *queue,
     queue->is_busy = false;
     if (stored == NULL || group->loop->is_closing ||
         hosted_queue_refresh(queue, &source)) {
-        hosted_queue_pause(queue, LOAD_PAUSE_MS);
+        hosted_queue_pause(queue, queue->store_since_ms != 0
+                                      ? LOAD_STORE_PAUSE_MS
+                                      : LOAD_PAUSE_MS);
         return;
     }
+    queue->store_since_ms = 0;
+    queue->search_ms = 0;
     queue->core =
         queue_open(stored, &group->settings, queues_time(group->loop));
     queue->plugins = queue_source_plugins(&source, &group->settings);
     queue->image_index = group->image->index;
     hosted_queue_touch(queue);
-}
-
-/* On a reader thread. */
-static void hosted_load_search(struct work *work)
-{
-    struct start_search *search = container_of(work, struct start_search, work);
-    struct log_found found;
-
-    search->err = log_find_time(search->log, search->time_ms, &found, NULL);
-    if (!search->err && found.offset >= 0) {
-        search->offset = MIN(search->offset, found.offset);
-    }
 }
 
 static struct queue_change hosted_load_empty(struct log *log, int64_t next)
@@ -55,13 +45,21 @@ static struct queue_change hosted_load_empty(struct log *log, int64_t next)
                                  .next_epoch = log_epoch_of(log, next - 1)};
 }
 
-static void hosted_load_searched(struct work *work)
+static void hosted_load_searched(struct log_time_job *job)
 {
-    struct start_search *search = container_of(work, struct start_search, work);
-    struct queue_change stored = hosted_load_empty(search->log, search->offset);
+    struct start_search *search = container_of(job, struct start_search, job);
+    struct hosted_queue *queue = search->queue;
+    struct queue_change stored =
+        hosted_load_empty(job->log, job->err || job->found.offset < 0
+                                        ? search->end
+                                        : MIN(search->end, job->found.offset));
 
-    log_unpin(search->log);
-    hosted_load_end(search->queue, search->err ? NULL : &stored);
+    /* The next search keeps this time, or the wait would skip records. */
+    if (job->err && log_start_offset(job->log) < log_local_start(job->log)) {
+        queue->store_since_ms = env_now_ms(queue->group->loop->env);
+        queue->search_ms = job->timestamp_ms;
+    }
+    hosted_load_end(queue, job->err ? NULL : &stored);
     mem_free(search);
 }
 
@@ -84,13 +82,16 @@ static void hosted_load_new(struct hosted_queue *queue,
     }
     search = MEM_NEW(struct start_search);
     *search = (struct start_search){
-        .work = {.run = hosted_load_search, .done = hosted_load_searched},
+        .job = {.log = log,
+                .timestamp_ms = MAX(env_wall_ms(env) - start_ms, 0),
+                .done = hosted_load_searched},
         .queue = queue,
-        .log = log,
-        .time_ms = MAX(env_wall_ms(env) - start_ms, 0),
-        .offset = end};
-    log_pin(log);
-    read_work_submit(&search->work);
+        .end = end};
+    if (queue->search_ms != 0) {
+        search->job.timestamp_ms =
+            MIN(search->job.timestamp_ms, queue->search_ms);
+    }
+    log_time_job_submit(&search->job);
 }
 
 /* If the log has lost its tail, new records may have taken those offsets. This

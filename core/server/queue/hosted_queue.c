@@ -6,6 +6,7 @@
 enum {
     LETTERS_AT_ONCE = 500,
     LETTERS_PAUSE_MS = 500,
+    LETTERS_LOADING_MS = 50,
     LETTERS_FIRST_WARNING = 4, /* failures; a new target takes a moment */
     LETTERS_NEXT_WARNING = 120,
     FENCED_PAUSE_MS = 20,
@@ -29,6 +30,7 @@ void hosted_queue_touch(struct hosted_queue *queue)
 void hosted_queue_pause(struct hosted_queue *queue, int64_t ms)
 {
     queue->paused_until_ms = env_now_ms(queue->group->loop->env) + ms;
+    queue->loading_offset = -1;
     hosted_queue_touch(queue);
 }
 
@@ -101,6 +103,7 @@ struct hosted_queue *hosted_queue_open(struct share_group *group,
         .place = {group->id, item->topic_id, item->partition, -1},
         .take = hosted_queue_take,
         .stored = hosted_queue_stored};
+    queue->loading_offset = -1;
     queue->timer.fire = hosted_queue_fire;
     queue->waiter.wake = hosted_queue_wake;
     list_init(&queue->waiter.node);
@@ -117,6 +120,7 @@ static void hosted_queue_forget_reads(struct hosted_queue *queue)
 {
     queue->scanner = NULL;
     queue->waits_for = NULL;
+    queue->store_since_ms = 0;
     list_each(node, &queue->partitions)
     {
         share_session_give_back(
@@ -203,19 +207,9 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
     return ERR_NONE;
 }
 
-static void hosted_queue_letters_done(struct queue_letters *attempt)
+static void hosted_queue_note_letters(struct hosted_queue *queue,
+                                      const struct queue_letters *attempt)
 {
-    struct hosted_queue *queue =
-        container_of(attempt, struct hosted_letters, attempt)->queue;
-    struct queue_source source;
-
-    if (queue->core != NULL) {
-        /* The attempt also ends behind deleted records, which got no letter. */
-        if (!queue_source_find(attempt->options, attempt->place, &source)) {
-            queue_trim(queue->core, replica_start_offset(source.replica));
-        }
-        queue_finish_dead(queue->core, attempt->dead.ranges, attempt->end);
-    }
     mem_free(queue->letters_problem);
     queue->letters_problem = NULL;
     if (attempt->err) {
@@ -231,6 +225,27 @@ static void hosted_queue_letters_done(struct queue_letters *attempt)
         /* If the group was deleted, this change is refused. That unloads the
          * queue and ends the retries. */
         queue_confirm(queue->core, NULL);
+    }
+}
+
+static void hosted_queue_letters_done(struct queue_letters *attempt)
+{
+    struct hosted_queue *queue =
+        container_of(attempt, struct hosted_letters, attempt)->queue;
+    struct queue_source source;
+
+    if (queue->core != NULL) {
+        /* The attempt also ends behind deleted records, which got no letter. */
+        if (!queue_source_find(attempt->options, attempt->place, &source)) {
+            queue_trim(queue->core, replica_start_offset(source.replica));
+        }
+        queue_finish_dead(queue->core, attempt->dead.ranges, attempt->end);
+    }
+    if (attempt->err == ERR_LOADING) {
+        queue->letters_at_ms =
+            env_now_ms(queue->group->loop->env) + LETTERS_LOADING_MS;
+    } else {
+        hosted_queue_note_letters(queue, attempt);
     }
     arena_reset(&attempt->arena);
     mem_free(queue->letters);

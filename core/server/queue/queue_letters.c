@@ -140,7 +140,13 @@ static void letters_read(struct queue_read *read)
     struct letters_run *run = container_of(read, struct letters_run, read);
 
     run->end = read->found.end;
-    if (read->err || read->waits_for != NULL) {
+    if (read->store_offset >= 0) {
+        letters_finish(
+            run,
+            why_set(&run->letters->why, read->err ? read->err : ERR_LOADING,
+                    "could not read the dead records from " QUEUE_STORE_WAIT
+                    ": see `tidemark cluster status`"));
+    } else if (read->err || read->waits_for != NULL) {
         letters_finish(
             run, why_set(&run->letters->why, read->err ? read->err : ERR_BUSY,
                          "could not read the dead records (%s%s): see "
@@ -249,7 +255,8 @@ void queue_letters_start(struct queue_letters *letters)
                                 .max_bytes = LETTERS_BYTES,
                                 .whole_first = true,
                                 .arena = &letters->arena,
-                                .done = letters_read};
+                                .done = letters_read,
+                                .store_offset = -1};
     read->err = queue_source_find(letters->options, letters->place, &source);
     if (read->err) {
         letters_read(read);

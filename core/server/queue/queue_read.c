@@ -2,7 +2,8 @@
  *
  * Without plugins, the loop tries to answer from batch headers. Otherwise it
  * pins the pieces of the log that have wanted offsets, for a view thread. If
- * either step meets cold bytes, a reader thread repeats that step. */
+ * either step meets cold bytes, a reader thread repeats that step. A read never
+ * waits for the store of tiered storage: it ends before the missing block. */
 #include "server/queue/queue_read.h"
 
 #include "base/array.h"
@@ -118,6 +119,8 @@ uint64_t queue_source_plugins(const struct queue_source *source,
 static bool read_pin(struct read_run *run, uint32_t bytes,
                      struct read_piece *piece)
 {
+    struct queue_read *read = run->read;
+    int64_t local_start = log_local_start(run->job.log);
     enum err err =
         piece->offset < replica_start_offset(run->replica)
             ? ERR_OFFSET_OUT_OF_RANGE
@@ -125,9 +128,20 @@ static bool read_pin(struct read_run *run, uint32_t bytes,
                               run->is_stable ? &piece->aborted : NULL);
 
     if (err && err != ERR_OFFSET_OUT_OF_RANGE) {
-        run->read->err = ERR_KAFKA_STORAGE_ERROR;
+        if (err == ERR_LOADING ||
+            log_reads_store(run->job.log, piece->offset)) {
+            read->store_offset = piece->offset;
+            read->waits_for = QUEUE_STORE_WAIT;
+        }
+        read->err = err == ERR_LOADING ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     } else if (piece->range.bytes == 0) {
-        run->read->waits_for = "a record that is deleted or not committed";
+        read->waits_for = "a record that is deleted or not committed";
+        /* The rest of the store has only lost blocks and empty batches. */
+        if (!err && piece->offset < local_start && run->pieces_count == 0 &&
+            log_reads_store(run->job.log, piece->offset)) {
+            run->queue.found.end =
+                MIN(local_start, render_queue_end(&run->queue));
+        }
     }
     return piece->range.bytes > 0;
 }
@@ -150,6 +164,7 @@ static void read_reset(struct read_run *run)
     read->range.bytes = 0;
     read->err = ERR_NONE;
     read->waits_for = NULL;
+    read->store_offset = -1;
     run->queue.found = read->found;
     run->sent_count = 0;
 }
@@ -182,12 +197,14 @@ static void read_finish(struct read_run *run)
         read->range.bytes = 0;
         read->rendered = NULL;
         read->err = err;
+        read->store_offset = -1;
         read->waits_for = err ? NULL : "a change of its plugins";
     } else if (run->queue.found.end > first) {
         /* Returns the records before an error or a wait as a success. The next
          * read starts at the obstacle and reports it. */
         read->err = ERR_NONE;
         read->waits_for = NULL;
+        read->store_offset = -1;
         read->found = run->queue.found;
         read->found.leader_epoch =
             log_epoch_of(replica_log(source.replica), read->found.end - 1);
@@ -285,9 +302,18 @@ static bool read_plain_records(struct read_run *run, struct read_piece *piece,
 static uint32_t read_guess_bytes(const struct read_run *run, struct log *log)
 {
     int64_t span = render_queue_end(&run->queue) - run->queue.found.end;
-    int64_t all = MAX(log_end_offset(log) - log_local_start(log), span);
-    double bytes = 2.0 * (double)log_bytes(log) * (double)span / (double)all;
+    struct log_object all = {.first_offset = log_local_start(log),
+                             .end_offset = log_end_offset(log),
+                             .bytes = (int64_t)log_bytes(log)};
+    struct log_object object;
+    double bytes;
 
+    if (run->queue.found.end < all.first_offset &&
+        log_find_object(log, run->queue.found.end, &object)) {
+        all = object;
+    }
+    bytes = 2.0 * (double)all.bytes * (double)span /
+            (double)MAX(all.end_offset - all.first_offset, span);
     return (uint32_t)MIN(bytes + READ_SPARE_BYTES, (double)READ_BYTES);
 }
 
@@ -346,6 +372,7 @@ static bool read_scan(struct read_run *run, const struct read_piece *piece,
     }
     read->err = render.err ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
     read->waits_for = halts[render.halt];
+    read->store_offset = -1;
     return !render.err && !render.is_full && render.halt == CHAIN_HALT_NONE &&
            *end < render_queue_end(&run->queue);
 }
@@ -565,6 +592,7 @@ bool queue_read_start(struct queue_read *read)
     }
     read->range = (struct log_range){.fd = -1};
     read->waits_for = read->rendered = NULL;
+    read->store_offset = -1;
     read->err = queue_source_find(read->options, read->place, &source);
     if (read->err) {
         return true;

@@ -9,6 +9,8 @@
 #include "plugin/render/routed_core.h"
 #include "server/queue/queue_store.h"
 
+#define QUEUE_STORE_WAIT "the store of tiered storage"
+
 /* The parts of the broker that queues use. */
 struct queue_options {
     struct loops *loops;
@@ -66,6 +68,8 @@ struct queue_read {
      * with err or waits_for. */
     struct routed_list found;
     const char *waits_for; /* static; not NULL: try again after a pause */
+    /* With err or waits_for: the store lacks this offset so far; -1: none. */
+    int64_t store_offset;
     int64_t scanned_bytes; /* of a view, in search of new records */
     /* The batches with all open records of `found`; the caller unpins them. */
     struct log_range range;

@@ -29,8 +29,10 @@ static void survey_diagnose(const struct hosted_queue *queue,
     if (queue->waits_for != NULL) {
         out->problem =
             arena_printf(arena, "the queue waits for %s", queue->waits_for).ptr;
-        out->remedy =
-            "if that lasts, see `tidemark plugin list` and the broker's log";
+        out->remedy = queue->store_since_ms != 0
+                          ? "see `tidemark cluster status`"
+                          : "if that lasts, see `tidemark plugin list` and the "
+                            "broker's log";
     } else if (queue->letters_problem != NULL &&
                out->stats.states[QUEUE_DEAD] > 0) {
         out->problem = "dead records wait for their dead-letter topic";

@@ -75,10 +75,13 @@ struct hosted_queue {
     int64_t limit;              /* barrier_limit(), likewise */
     bool is_busy;               /* with a load or a write */
     int32_t reads;              /* under way */
-    struct share_request *scanner;  /* whose scan counts; may be NULL */
-    int64_t paused_until_ms;        /* for loads and reads */
-    bool is_staggered;              /* since a member has left with records */
-    const char *waits_for;          /* of its last read; may be NULL */
+    struct share_request *scanner; /* whose scan counts; may be NULL */
+    int64_t paused_until_ms;       /* for loads and reads */
+    bool is_staggered;             /* since a member has left with records */
+    const char *waits_for;         /* of its last read; may be NULL */
+    int64_t store_since_ms;        /* since then it waits for the store; or 0 */
+    int64_t loading_offset;        /* its arrival ends the pause; -1: none */
+    int64_t search_ms;             /* where a new queue starts; 0: unknown */
     struct hosted_letters *letters; /* NULL: none are under way */
     int64_t letters_at_ms;          /* of the next attempt */
     int64_t letters_failures;       /* in a row */

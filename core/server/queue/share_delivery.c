@@ -6,6 +6,7 @@
 #include "server/queue/queues_private.h"
 
 #include "plugin/view/view_skips.h"
+#include "storage/log/log_tier.h"
 
 enum {
     /* A fetch that has records looks for more only this long, because the locks
@@ -13,6 +14,7 @@ enum {
     PASS_MS = 250,
     HOLDER_WAIT_MS_MIN = 5,
     READ_PAUSE_MS = 50,
+    STORE_PAUSE_MS = 500, /* unless the block arrives earlier */
     STAGGER_MS_MAX = 500,
     ROUTES_AT_ONCE = 10000,
     /* A routed record takes about 300 bytes. So one scan fills less than a
@@ -23,6 +25,9 @@ enum {
 static const char second_user[] =
     "another user reads this view in the same share group, and may see other "
     "records; run all members as one user, or give each user its own group";
+
+static const char store_failure[] =
+    "the queue waits for " QUEUE_STORE_WAIT "; see `tidemark cluster status`";
 
 static void share_delivery_run(struct share_request *request);
 
@@ -149,10 +154,38 @@ static bool share_delivery_is_stuck(const struct queue_read *read)
 static void share_delivery_pause(struct share_request *request,
                                  struct hosted_queue *queue)
 {
-    hosted_queue_pause(queue, READ_PAUSE_MS);
-    if (request->pass.read.err && request->session != NULL) {
-        share_delivery_fail(share_delivery_current(request->session),
-                            request->pass.read.err);
+    const struct queue_read *read = &request->pass.read;
+    bool is_of_store = read->store_offset >= 0;
+
+    hosted_queue_pause(queue, is_of_store ? STORE_PAUSE_MS : READ_PAUSE_MS);
+    if (!read->err) {
+        queue->loading_offset = read->store_offset;
+    } else if (request->session != NULL) {
+        struct session_partition *partition =
+            share_delivery_current(request->session);
+
+        share_delivery_fail(partition, read->err);
+        partition->item->message = is_of_store ? store_failure : NULL;
+    }
+}
+
+/* Each new block is a short wait, so only a long or failed one is reported. */
+static void share_delivery_note_wait(struct hosted_queue *queue,
+                                     const struct queue_read *read)
+{
+    int64_t now_ms = env_now_ms(queue->group->loop->env);
+
+    if (read->store_offset < 0) {
+        queue->store_since_ms = 0;
+        queue->waits_for = read->waits_for;
+        return;
+    }
+    if (queue->store_since_ms == 0) {
+        queue->store_since_ms = now_ms;
+        queue->waits_for = NULL;
+    }
+    if (read->err || now_ms - queue->store_since_ms >= HOLDUP_STALL_MS) {
+        queue->waits_for = read->waits_for;
     }
 }
 
@@ -165,7 +198,7 @@ static void share_delivery_scanned(struct share_request *request,
         request->session ? share_delivery_current(request->session) : NULL;
 
     queue->scanner = NULL;
-    queue->waits_for = read->waits_for;
+    share_delivery_note_wait(queue, read);
     if (share_delivery_is_stuck(read)) {
         if (partition == NULL || !queue_has_ready_for(partition->member)) {
             share_delivery_pause(request, queue);
@@ -189,7 +222,7 @@ static void share_delivery_take(struct share_request *request,
     struct share_item *item;
 
     partition->is_reserved = false;
-    partition->queue->waits_for = pass->read.waits_for;
+    share_delivery_note_wait(partition->queue, &pass->read);
     if (share_delivery_is_stuck(&pass->read)) {
         if (pass->records > 0) {
             /* Answers now. This partition keeps its turn for the next fetch. */
@@ -387,6 +420,10 @@ static bool share_delivery_prepare(struct share_request *request,
         share_delivery_fail(partition, err);
         return false;
     }
+    if (queue->core == NULL && queue->store_since_ms != 0) {
+        share_delivery_fail(partition, ERR_KAFKA_STORAGE_ERROR);
+        partition->item->message = store_failure;
+    }
     if (hosted_load_is_due(queue)) {
         hosted_load_start(queue, &source);
     }
@@ -574,7 +611,8 @@ void share_delivery_end(struct share_session *session)
     }
 }
 
-/* The log will wake the queue when it grows, or when its leader changes. */
+/* The log will wake the queue when it grows, when its leader changes, or when a
+ * block arrives from the store. */
 static void share_delivery_watch(struct hosted_queue *queue,
                                  const struct queue_source *source)
 {
@@ -587,6 +625,11 @@ static void share_delivery_watch(struct hosted_queue *queue,
                 : replica_wait(source->replica, &queue->waiter, queue->end + 1);
     if (!waits) {
         hosted_queue_touch(queue);
+    }
+    /* In this order, no arrival is missed. */
+    if (queue->loading_offset >= 0 && hosted_queue_is_paused(queue) &&
+        !log_is_loading(replica_log(source->replica), queue->loading_offset)) {
+        hosted_queue_pause(queue, 0);
     }
 }
 
