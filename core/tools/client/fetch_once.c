@@ -1,6 +1,7 @@
 /* fetch_once.c - see fetch_once.h. */
 #include "tools/client/fetch_once.h"
 
+#include "cluster/replica/holdup_core.h"
 #include "wire/fetch.h"
 
 enum {
@@ -8,8 +9,8 @@ enum {
     ONCE_WAIT_MS = 5000 /* only for records that are in tiered storage */
 };
 
-enum err fetch_once(struct client *client, struct fetch_once *fetch,
-                    struct arena *arena, struct why *why)
+static enum err once_ask(struct client *client, struct fetch_once *fetch,
+                         bool waits, struct arena *arena, struct why *why)
 {
     struct fetch_request_partition wanted;
     struct fetch_request_topic topic = {
@@ -26,7 +27,8 @@ enum err fetch_once(struct client *client, struct fetch_once *fetch,
     wanted.fetch_offset = fetch->offset;
     wanted.partition_max_bytes = fetch->max_bytes;
     fetch_request_init(&request);
-    request.max_wait_ms = ONCE_WAIT_MS;
+    request.max_wait_ms = waits ? ONCE_WAIT_MS : 0;
+    request.min_bytes = waits;
     request.topics = &topic;
     request.topics_count = 1;
     err = err ? err : EXCHANGE_ASK(fetch, &x, &request, &response, why);
@@ -42,8 +44,21 @@ enum err fetch_once(struct client *client, struct fetch_once *fetch,
     fetch->batches =
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0));
     fetch->is_masked = in->is_masked;
+    if (in->holdup == HOLDUP_STORE) {
+        return why_set(why, ERR_LOADING, "\"%.*s-%d\" at %s %s",
+                       STR_ARG(fetch->topic), (int)fetch->partition,
+                       x.connection->address, holdup_text(HOLDUP_STORE));
+    }
     err = client_error(in->error_code);
     return err ? why_set(why, err, "%s answers: %s", x.connection->address,
                          err_text(err))
                : ERR_NONE;
+}
+
+enum err fetch_once(struct client *client, struct fetch_once *fetch,
+                    struct arena *arena, struct why *why)
+{
+    enum err err = once_ask(client, fetch, false, arena, why);
+
+    return err == ERR_LOADING ? once_ask(client, fetch, true, arena, why) : err;
 }

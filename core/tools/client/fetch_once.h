@@ -16,7 +16,9 @@ struct fetch_once {
     bool is_masked;     /* a plugin has changed some for a mirror */
 };
 
-/* Errors: those of the partition, and those of exchange.h. */
+/* Waits a few seconds for the store of tiered storage.
+ * Errors: ERR_LOADING (that store is slow or away), those of the partition, and
+ *         those of exchange.h. */
 MUST_USE enum err fetch_once(struct client *client, struct fetch_once *fetch,
                              struct arena *arena, struct why *why);
 

@@ -13,6 +13,8 @@
  * Failure modes:
  * - A leader has moved or is away: asked for again in the next poll, for a
  *   minute.
+ * - The store of tiered storage is slow or away: reported, and awaited. Its
+ *   errors are final after a minute.
  * - Records were deleted meanwhile: reported; it continues at the first offset.
  * - An offset beyond the end, a damaged batch: final, and told. */
 #include "base/array.h"
@@ -312,6 +314,43 @@ static void receiver_note_held(struct receiver *receiver,
     }
 }
 
+/* Empty answers come between the store's errors, so only another answer ends
+ * the wait. */
+static enum err receiver_await_store(struct receiver *receiver,
+                                     struct receiver_partition *part,
+                                     enum err err, struct why *why)
+{
+    int64_t now_ms = client_now_ms();
+
+    if (part->store_since_ms == 0) {
+        part->store_since_ms = now_ms;
+    }
+    part->holdup.cause = HOLDUP_STORE;
+    part->holdup.behind_ms = INT64_MAX;
+    part->lacks_store |=
+        err || now_ms - part->store_since_ms >= HOLDUP_STALL_MS;
+    receiver->stale |= err != ERR_NONE; /* for the pause */
+    if (receiver->outlasts_store || !part->lacks_store) {
+        return ERR_NONE;
+    }
+    if (err && now_ms - part->store_since_ms > RECEIVER_PATIENCE_MS) {
+        return why_set(why, err,
+                       "\"%.*s-%" PRId32 "\": offset %" PRId64
+                       " cannot be read from the store of tiered storage; %s",
+                       STR_ARG(receiver->topic), part->index, part->position,
+                       holdup_remedy(HOLDUP_STORE));
+    }
+    if (!receiver->told_store) {
+        receiver->told_store = true;
+        fprintf(stderr,
+                "tidemark: \"%.*s-%" PRId32 "\" %s at offset %" PRId64 "; %s\n",
+                STR_ARG(receiver->topic), part->index,
+                holdup_text(HOLDUP_STORE), part->position,
+                holdup_remedy(HOLDUP_STORE));
+    }
+    return ERR_NONE;
+}
+
 /* Reads the answer for one partition. A retriable error makes the next poll
  * ask for the metadata. */
 static enum err receiver_partition(struct receiver *receiver,
@@ -321,6 +360,13 @@ static enum err receiver_partition(struct receiver *receiver,
 {
     enum err err = client_error(in->error_code);
 
+    if (in->holdup == HOLDUP_STORE && err) {
+        return receiver_await_store(receiver, part, err, why);
+    }
+    if (in->holdup != HOLDUP_STORE) {
+        part->store_since_ms = 0;
+        part->lacks_store = false;
+    }
     if (err == ERR_NONE) {
         struct isolation isolation;
 
@@ -340,7 +386,9 @@ static enum err receiver_partition(struct receiver *receiver,
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
         receiver_note_held(receiver, part, in);
-        return err;
+        return !err && in->holdup == HOLDUP_STORE
+                   ? receiver_await_store(receiver, part, err, why)
+                   : err;
     }
     if (err == ERR_OFFSET_OUT_OF_RANGE) {
         return receiver_out_of_range(receiver, part, why);

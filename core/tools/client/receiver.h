@@ -42,6 +42,9 @@ struct receiver_partition {
     int64_t gap_first;
     int64_t gap_end;
     struct holdup holdup; /* out, of the last answer; only a worker is told */
+    /* Out: the store of tiered storage has failed for it, or takes long. */
+    bool lacks_store;
+    int64_t store_since_ms; /* private: since when it waits; 0: it does not */
 };
 
 struct receiver_record {
@@ -63,6 +66,7 @@ struct receiver {
     int32_t partition_count;
     bool reads_uncommitted;  /* also open and aborted transactions */
     bool checks_epochs;      /* a log that was cut is read again from the cut */
+    bool outlasts_store;     /* it waits for the store silently, without end */
     int32_t partition_bytes; /* of one fetch; 0: 1 MiB */
     receiver_cb take;
     /* Gets the header of each marker and aborted batch. May be NULL. */
@@ -75,6 +79,7 @@ struct receiver {
     struct receiver_fetch *fetches; /* of receiver_follow() */
     bool enough;
     bool told_held;
+    bool told_store;
     bool stale;       /* a leader has moved */
     enum err failed;  /* of the present round of receiver_follow() */
     enum err refused; /* a retriable error of a leader, in the last poll */

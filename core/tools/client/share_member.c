@@ -225,6 +225,13 @@ static enum err share_partition(struct share_member *member,
                                       .end = RECEIVER_NO_END};
     enum err err = share_error(member, in->error_code, in->error_message, why);
 
+    /* Only the store's errors have a message. Empty answers come between them,
+     * so share_retry() may hide them for ever. */
+    if (err == ERR_KAFKA_STORAGE_ERROR && in->error_message.len > 0 &&
+        !member->told_store) {
+        member->told_store = true;
+        fprintf(stderr, "tidemark: %s\n", why->text);
+    }
     err = err ? err
               : receiver_records(&receiver, &part, &in->records,
                                  &(struct isolation){0}, why);

@@ -31,6 +31,7 @@ struct share_member {
     struct share_leader *turn; /* NULL: a new round begins */
     int64_t turn_began_ms;
     bool knows_leaders;
+    bool told_store;
     int64_t give_up_ms; /* 0: the last poll has succeeded */
 };
 

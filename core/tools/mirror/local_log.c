@@ -55,7 +55,10 @@ static enum err local_log_read_last(struct client *local,
     enum err err = fetch_once(local, &last, arena, why);
 
     if (err) {
-        return why_set(why, err, "this cluster answers: %s", err_text(err));
+        return err == ERR_LOADING
+                   ? err
+                   : why_set(why, err, "this cluster answers: %s",
+                             err_text(err));
     }
     if (convert_expect(&p->convert, last.batches)) {
         return why_set(why, ERR_BUSY,
@@ -95,12 +98,13 @@ static enum err local_log_read_producers(struct client *local,
 static void local_log_fail(struct copier *copier, struct copied_partition *p,
                            enum err err, const struct why *why)
 {
-    const struct mirror_fault fault = {
-        .cause = err_name(err),
-        .subject = "this cluster",
-        .text = why->text,
-        .remedy = err == ERR_BUSY ? "see `tidemark cluster status`"
-                                  : "run `tidemark doctor`"};
+    const struct mirror_fault fault = {.cause = err_name(err),
+                                       .subject = "this cluster",
+                                       .text = why->text,
+                                       .remedy =
+                                           err == ERR_BUSY || err == ERR_LOADING
+                                               ? "see `tidemark cluster status`"
+                                               : "run `tidemark doctor`"};
 
     copier_fail(copier, p, &fault);
 }

@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "cluster/replica/holdup_core.h"
 #include "io/loop/cluster_time.h"
 #include "metadata/model/topic_core.h"
 #include "metadata/state/state_core.h"
@@ -218,6 +219,18 @@ static void source_take_error(struct source_reader *reader,
                          why.text, source_remedy(reader, p, err)));
 }
 
+static void source_take_store_error(struct source_reader *reader,
+                                    struct copied_partition *p)
+{
+    p->is_stuck = true;
+    copier_fail(reader->copier, p,
+                mirror_fault_new(&reader->arena, "source_store",
+                                 reader->source.address,
+                                 "the source cannot read the store of its "
+                                 "tiered storage",
+                                 "run `tidemark cluster status` there"));
+}
+
 static bool source_owes_records(const struct copied_partition *p)
 {
     return p->phase == COPIED_RUNNING && p->batches.len == 0 &&
@@ -296,7 +309,9 @@ static void source_take_topic(struct source_reader *reader,
         if (p == NULL || p->phase != COPIED_RUNNING || p->batches.len > 0) {
             continue;
         }
-        if (in->error_code != 0) {
+        if (in->error_code != 0 && in->holdup == HOLDUP_STORE) {
+            source_take_store_error(reader, p);
+        } else if (in->error_code != 0) {
             source_take_error(reader, p, client_error(in->error_code));
         } else {
             source_take_batches(reader, p, in);

@@ -110,7 +110,9 @@ static struct holdup clock_judge_holdup(struct clock_partition *part,
 {
     struct holdup holdup = fetch->holdup;
 
-    part->silent_ms += fetch->waited_ms;
+    /* An error of the store is an answer, although it has no time. */
+    part->silent_ms =
+        holdup.cause == HOLDUP_STORE ? 0 : part->silent_ms + fetch->waited_ms;
     if (part->silent_ms >= HOLDUP_STALL_MS) {
         part->returns_ms = fetch->now_ms + HOLDUP_RETRY_MS;
     }
@@ -141,8 +143,9 @@ void clock_note_fetch(struct clock_partition *part,
 
     part->cause = holdup.cause;
     /* A barrier does not count, because it ends only if the worker reads on. */
-    part->is_held_up = is_refused || (holdup.cause == HOLDUP_MIRROR &&
-                                      holdup.behind_ms >= HOLDUP_STALL_MS);
+    part->is_held_up =
+        is_refused || holdup.cause == HOLDUP_STORE ||
+        (holdup.cause == HOLDUP_MIRROR && holdup.behind_ms >= HOLDUP_STALL_MS);
     part->end = fetch->high_watermark;
     part->is_at_end = !is_refused && fetch->sent_ms != 0 &&
                       fetch->position >= fetch->high_watermark;

@@ -35,7 +35,7 @@ struct clock_partition {
     int64_t asked_ms;  /* the wall time up to which that end is complete */
     bool has_next;     /* a fetched record waits */
     bool is_at_end;    /* it is fetched to its end, and refuses no records */
-    bool is_held_up;   /* by a refusal or a lagging mirror */
+    bool is_held_up;   /* by a refusal, the store or a lagging mirror */
     enum holdup_cause cause; /* why it is not current */
     /* Private. The values of newest_ms and end when both last rose. */
     int64_t seen_ms;

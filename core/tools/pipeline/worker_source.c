@@ -18,6 +18,7 @@ enum err worker_open_receiver(struct worker *worker, struct receiver *receiver)
         return err;
     }
     receiver->client = worker->client;
+    receiver->outlasts_store = true;
     receiver->partition_count = topic->partitions_count;
     receiver->partitions =
         arena_array(&worker->arena, (size_t)receiver->partition_count,

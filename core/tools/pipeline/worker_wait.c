@@ -10,11 +10,12 @@ enum {
 };
 
 static void wait_explain_partition(const struct worker *worker, int32_t place,
+                                   enum holdup_cause cause,
                                    struct worker_wait *wait)
 {
     const struct merger_input *input = &worker->merger.inputs[place];
 
-    wait->cause = worker->merger.clocks[place].cause;
+    wait->cause = cause;
     (void)why_set(&wait->text, ERR_NONE, WORKER_WAIT_TEXT,
                   STR_ARG(worker->source_names[input->source]),
                   input->fetched->index, holdup_text(wait->cause));
@@ -53,9 +54,23 @@ static struct worker_wait wait_find(const struct worker *worker, int64_t due_ms)
         worker_writers_blame(worker, due_ms, &blame)) {
         wait_explain_writer(&blame, &wait);
     } else if (is_refused || (is_overdue && place >= 0)) {
-        wait_explain_partition(worker, place, &wait);
+        wait_explain_partition(worker, place, merger->clocks[place].cause,
+                               &wait);
     }
     return wait;
+}
+
+/* Unlike the other causes, the store holds up pipelines without timers too. */
+static bool wait_find_store(const struct worker *worker,
+                            struct worker_wait *wait)
+{
+    for (int32_t i = 0; i < worker->merger.count; i++) {
+        if (worker->merger.inputs[i].fetched->lacks_store) {
+            wait_explain_partition(worker, i, HOLDUP_STORE, wait);
+            return true;
+        }
+    }
+    return false;
 }
 
 void worker_wait_report(struct worker *worker)
@@ -63,20 +78,25 @@ void worker_wait_report(struct worker *worker)
     struct worker_report *report = &worker->report;
     int64_t due_ms = worker_next_due_ms(worker);
     int64_t now_ms = client_now_ms();
-    struct worker_wait wait;
+    struct worker_wait wait = {0};
+    bool lacks_store;
     bool is_long;
 
-    if (!worker->merger.writers.are_awaited || now_ms < report->next_wait_ms) {
+    if (now_ms < report->next_wait_ms) {
         return;
     }
     report->next_wait_ms = now_ms + WAIT_LOOK_MS;
-    wait = wait_find(worker, due_ms);
+    lacks_store = wait_find_store(worker, &wait);
+    if (!lacks_store && worker->merger.writers.are_awaited) {
+        wait = wait_find(worker, due_ms);
+    }
     if (wait.text.text[0] == '\0' || report->wait.text.text[0] == '\0') {
         report->waits_since_ms = now_ms;
     }
     is_long = now_ms - report->waits_since_ms >= WAIT_LONG_MS &&
               due_ms <= worker->merger.wall_ms - WAIT_LONG_MS;
     wait.is_problem =
+        lacks_store ||
         (holdup_is_refusal(wait.cause) && wait.cause != HOLDUP_NEW_LEADER) ||
         (is_long && !wait.is_by_design);
     if (strcmp(wait.text.text, report->wait.text.text) != 0 ||

@@ -251,6 +251,21 @@ static void a_delay_holds_the_clock_by_its_length(void **state)
     assert_int_equal(clock_find_stall(&part, 1), 5);
 }
 
+static void the_store_holds_the_clock_only_while_it_is_away(void **state)
+{
+    struct clock_partition part = {.newest_ms = 5};
+    struct clock_fetch fetched = {
+        .sent_ms = 1,
+        .waited_ms = 2 * HOLDUP_STALL_MS,
+        .holdup = {.cause = HOLDUP_STORE, .behind_ms = INT64_MAX}};
+
+    (void)state;
+    assert_int_equal(timers_after(&part, fetched), 5);
+    assert_true(part.is_held_up);
+    assert_int_equal(timers_after(&part, (struct clock_fetch){.sent_ms = 2}),
+                     WALL_MS);
+}
+
 static void a_refusal_and_its_retries_stop_the_timers(void **state)
 {
     struct clock_partition part = {.newest_ms = WALL_MS};
@@ -293,6 +308,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_delay_holds_the_clock_by_its_length),
+        cmocka_unit_test(the_store_holds_the_clock_only_while_it_is_away),
         cmocka_unit_test(a_refusal_and_its_retries_stop_the_timers),
         cmocka_unit_test(producers_get_time_after_a_silence),
         cmocka_unit_test(the_slowest_partition_sets_the_time),
