@@ -1,8 +1,15 @@
 """The axis "event". It strikes while each reader has unread records."""
+import concurrent.futures
 import shutil
+import threading
+import time
 
+from crossing_readers import RefusedError
 from mirrors import setting
+from tiering import away
 from waiting import until
+
+OUTAGE = 3  # seconds; longer than the grace of a join
 
 
 def restart(world):
@@ -17,6 +24,8 @@ def restore(world):
     shutil.rmtree(main.data)
     main.run("restore", backup, "--node-id", 1)
     main.broker.restart()
+    if world.has_stores:
+        main.attempt("tier", "claim", "--yes")
 
 
 def promote(world):
@@ -59,5 +68,31 @@ def expire(world):
     world.apply()
 
 
+def lose_store(world):
+    """All readers go on while the store is away, and it returns while they
+    wait."""
+    is_back = threading.Event()
+
+    def read(case):
+        case.reader.catch_up()
+        try:
+            case.read()
+        except RefusedError:
+            if case.reader.waits_for_store:
+                raise
+            is_back.wait(60)
+            until(lambda: case.read() or True, ignore=RefusedError, pause=0.5)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with away(world.main.store):
+            world.start_readers()
+            reading = pool.submit(world.each, read, len(world.cases))
+            time.sleep(OUTAGE)
+        is_back.set()
+        reading.result()
+    world.pause()
+
+
 EVENTS = {"none": lambda _: None, "restart": restart, "restore": restore,
-          "promotion": promote, "retention": expire}
+          "promotion": promote, "retention": expire,
+          "store_away": lose_store}

@@ -39,6 +39,7 @@ class Consumer:
     has_position = True
     # Whether doctor must still report a loss after the reader has gone on.
     has_lasting_report = False
+    waits_for_store = True  # otherwise it fails while the store is away
 
     def __init__(self, case):
         self.case, self.world = case, case.world
@@ -172,7 +173,7 @@ class Lookup(Pipeline):
 
 
 class Sql(Consumer):
-    has_position = False
+    has_position = waits_for_store = False
 
     def __init__(self, case):
         super().__init__(case)

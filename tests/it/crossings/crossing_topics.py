@@ -2,10 +2,12 @@
 record."""
 import calls
 from crossing_records import CUSTOMERS, JSON_ID, RECORDS, batch
+from tiering import await_offloaded
 from waiting import until
 
 DIVERT = '{ "divert", on_error = "dead_letter" }'
 MASK = '{ "redact", mask = { "card" }, on = "fetch" }'
+TIERED = {"remote.storage.enable": "true", "local.retention.ms": "1"}
 
 
 class Plain:
@@ -37,14 +39,22 @@ class Plain:
     def masks(self):
         return []
 
-    def configs(self, name):
-        compacts = name == self.shown.removesuffix(".view") and (
+    def compacts(self, name):
+        return name == self.shown.removesuffix(".view") and (
             self.is_compacted or
             (self.may_compact and self.case.reader.needs_compaction))
+
+    def tiers(self, name):
+        """With `store_away`, all kinds of topics are tiered if they can be."""
+        return self.case.row.event == "store_away" and not self.compacts(name)
+
+    def configs(self, name):
+        compacts = self.compacts(name)
         expires = self.case.world.is_expiring and name == self.stored
         policy = "compact" + ",delete" * expires if compacts else "delete"
         return {"cleanup.policy": policy,
-                "retention.ms": "1s" if expires else "7d"}
+                "retention.ms": "1s" if expires else "7d",
+                **(TIERED if self.tiers(name) else {})}
 
     def declare_topic(self, name, serializers, keys=""):
         configs = ", ".join(f'["{key}"] = "{value}"'
@@ -67,6 +77,13 @@ class Plain:
 
     def settle(self):
         """Runs before the reader starts."""
+
+    def await_offloaded(self):
+        """Afterwards only the store has the records, if the topic is tiered."""
+        main = self.case.world.main
+        for partition, end in enumerate(main.ends(self.stored)):
+            if end > 0 and self.tiers(self.stored):
+                await_offloaded(main.data, self.stored, end, partition)
 
     def show(self, parts):
         """Changes a record's parts to those that a reader should get."""
@@ -183,7 +200,22 @@ class Copy(Plain):
     """It is declared and written at the upstream broker."""
     may_compact = is_copy = True
 
+    def settle(self):
+        """A mirror does not copy these configs."""
+        if self.tiers(self.stored):
+            self.case.run("topic", "alter", self.stored, *(
+                f"--config={key}={value}" for key, value in TIERED.items()))
+
+
+class Tiered(Plain):
+    """Its reader gets the first two rounds from the store."""
+    may_compact = True
+
+    def tiers(self, name):
+        """Only the plan of a single case may be refused."""
+        return self.case.world.has_readers or not self.compacts(name)
+
 
 TOPICS = {"plain": Plain, "compacted": Compacted, "partitioner": Partitioned,
           "keep_order": Grown, "mask": Masked, "view": View,
-          "dead_letters": DeadLetters, "copy": Copy}
+          "dead_letters": DeadLetters, "copy": Copy, "tiered": Tiered}

@@ -27,6 +27,7 @@ from crossing_topics import TOPICS
 from launcher import jobs
 from registries import AdminRegistry
 from suite import command_words
+from tiering import folder_store
 from txn import Producer
 from waiting import until
 
@@ -38,6 +39,10 @@ FIRST, END = -2, -1
 
 
 class Site(mirrors.Site):
+    @property
+    def store(self):
+        return self.path / "store"
+
     def attempt(self, *args):
         return subprocess.run(
             [clients.PROGRAM, *command_words(args), "--data", self.data],
@@ -58,6 +63,9 @@ class Site(mirrors.Site):
                     {"PartitionIndex": p, "Timestamp": which}
                     for p in (0, 1)]}])
         return [part["Offset"] for part in answer["Topics"][0]["Partitions"]]
+
+    def ends(self, topic):
+        return self.offsets(topic, END)
 
     def has_copied(self, source, topic):
         return self.offsets(topic, END)[0] >= 0 and all(
@@ -203,6 +211,8 @@ class World:
         self.has_readers = self.is_paused = self.is_expiring = False
         self.has_paused = False
         self.all_cases = [Case(self, row, n) for n, row in enumerate(rows)]
+        self.has_stores = any({"tiered", "store_away"} & set(row.values)
+                              for row in rows)
         self.reports = {"doctor": "", "log": ""}
         self.upstream = self.start("upstream")
         self.main = self.start("main", mirrors.setting(self.upstream.bootstrap))
@@ -222,11 +232,13 @@ class World:
 
     def start(self, name, config=""):
         shutil.copytree(PLUGINS, self.path / name / "plugins")
+        settings = SETTINGS | (
+            folder_store(self.path / name / "store") if self.has_stores else {})
         self.sites.append(
-            Site(self.path / name, self.start_broker, config, **SETTINGS))
+            Site(self.path / name, self.start_broker, config, **settings))
         return self.sites[-1]
 
-    def each(self, step):
+    def each(self, step, threads=6):
         def take_step(case):
             try:
                 step(case)
@@ -235,7 +247,7 @@ class World:
             except Exception:  # noqa: BLE001 - the row's own test reports it
                 case.outcome.error = traceback.format_exc()
 
-        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        with concurrent.futures.ThreadPoolExecutor(max(threads, 1)) as pool:
             list(pool.map(take_step, self.cases))
 
     def apply(self):
@@ -246,12 +258,15 @@ class World:
         self.each(lambda case: case.write_round(number))
         self.each(Case.await_copy)
 
-    def resume(self):
+    def start_readers(self):
         self.is_paused = False
         self.apply()
         if topics := ", ".join(f'"{case.topic.shown}"' for case in self.cases
                                if case.reader.is_downstream):
             self.downstream.reload(mirrors.setting(self.main.bootstrap, topics))
+
+    def resume(self):
+        self.start_readers()
         self.each(lambda case: case.reader.catch_up())
 
     def pause(self):
@@ -291,12 +306,14 @@ class World:
         self.each(lambda case: case.topic.prepare())
         self.write(1)
         self.each(lambda case: case.topic.settle())
+        self.each(lambda case: case.topic.await_offloaded())
         self.has_readers = True
         self.each(Case.plan)
         self.resume()
         self.each(Case.read)
         self.pause()
         self.write(2)
+        self.each(lambda case: case.topic.await_offloaded())
         self.read_logs()  # a restart empties the log
         EVENTS[event](self)
         self.write(3)
