@@ -30,6 +30,7 @@ struct fetch_item {
     enum err err;
     int32_t preferred; /* the answer names this broker instead of err; or -1 */
     bool is_unsettled; /* err is only given if the wait ends first */
+    bool reads_store;
     bool awaits_store;
     bool is_view;
     /* The client asks for uncommitted records, which the topic withholds. */
@@ -69,6 +70,7 @@ struct fetch_load {
     bool is_stable;
     bool is_ready; /* a reader thread has finished, and the result is unused */
     enum err err;
+    int64_t gap_end;  /* the store has no record from want.offset to here */
     int64_t until_ms; /* for all cold reads; 0: there was none yet */
 };
 
