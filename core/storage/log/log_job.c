@@ -49,6 +49,11 @@ void log_job_submit(struct log_job *job)
     log_job_start(job);
 }
 
+void log_job_limit_wait(struct log_job *job, int64_t wait_ms)
+{
+    job->gives_up_ms = env_now_ms(loop_env(loop_current())) + wait_ms;
+}
+
 static void log_job_wake(struct mail *mail)
 {
     log_job_start(container_of(mail, struct log_job, wait.mail));

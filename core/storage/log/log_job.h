@@ -30,6 +30,8 @@ void log_job_submit(struct log_job *job);
  * without a thread, and then submits the job again. The caller discards its
  * result first. False: it has waited long enough, or the log closes. */
 MUST_USE bool log_job_retry(struct log_job *job);
+/* In the turn of the submit. The job waits for the store about this long. */
+void log_job_limit_wait(struct log_job *job, int64_t wait_ms);
 
 #define LOG_MAX_TIMESTAMP INT64_MIN
 
