@@ -301,7 +301,11 @@ from main.readable_plugins;
 -- The join puts the columns of newer feature levels behind the live ones, so
 -- that `select *` keeps its order.
 create temp view partitions as
-select * from (
+select *,
+    cast(live_local_start(topic, partition) as integer) as local_start,
+    cast(live_tiered_end(topic, partition) as integer) as tiered_end,
+    cast(live_tiered_bytes(topic, partition) as integer) as tiered_bytes
+from (
     select topic, partition, leader, leader_epoch, partition_epoch, replicas,
         isr, min_insync, elr, adding, removing, move_bytes_per_second,
         cast(live_log_start(topic, partition) as integer) as log_start,
@@ -331,7 +335,7 @@ select group_id, topic, partition, "offset", end_offset,
         live_note_lag(topic, partition, ifnull(unread, next),
             records_end - ifnull(unread, next)), 0) as integer) as lag,
     cast(case when records_end <= next then 0
-        else max(now() - record_time(topic, partition, next), 0)
+        else max(now() - live_unread_at(topic, partition, next), 0)
     end as integer) as behind_ms,
     committed_at,
     cast(iif(log_start <= next or next < 0, 0, min(log_start - next,

@@ -4,6 +4,7 @@
  *   controller_catch_up: all brokers must list the same partitions
  *   group_listing_fill: the partitions, and their numbers as of this turn
  *   listing_search, only with "time": finds records on a reader thread
+ *   listing_searched: repeats the searches that need the store
  *   listing_head, listing_row: the answer
  *
  * The answer begins with a row for the group. */
@@ -13,6 +14,15 @@
 #include "io/loop/read_work.h"
 #include "metadata/model/pipeline_core.h"
 #include "metadata/state/status_core.h"
+#include "server/admin/live.h"
+#include "storage/log/log_job.h"
+
+/* A search that waits for the store; in the arena of the call. */
+struct listing_wait {
+    struct log_time_job search;
+    struct group_listing *listing;
+    struct group_listed *item;
+};
 
 /* Whether members keep the listed offsets from changing. */
 static enum err listing_check(const struct group_listing *o, struct why *why)
@@ -140,21 +150,62 @@ static void listing_search(struct work *work)
     }
 }
 
-static void listing_searched(struct work *work)
+static void listing_end_search(struct group_listing *o)
 {
-    struct group_listing *o = container_of(work, struct group_listing, work);
-    enum err err = ERR_NONE;
+    const char *failure = NULL;
 
-    for (size_t i = 0; i < o->count; i++) {
-        group_listed_unpin(&o->items[i]);
-        err = err == ERR_NONE ? o->items[i].err : err;
+    if (--o->searches_count > 0) {
+        return;
     }
-    if (err != ERR_NONE) {
-        admin_fail(o->call, "could not search for the time: %s", err_text(err));
+    for (size_t i = 0; i < o->count; i++) {
+        struct group_listed *item = &o->items[i];
+
+        if (failure == NULL && item->err != ERR_NONE) {
+            failure = live_explain_read(item->log, item->err);
+        }
+        group_listed_unpin(item);
+    }
+    if (failure != NULL) {
+        admin_fail(o->call, "could not search for the time: %s", failure);
         return;
     }
     listing_head(o);
     admin_rows(o->call, listing_row, admin_done);
+}
+
+static void listing_waited(struct log_time_job *search)
+{
+    struct listing_wait *wait =
+        container_of(search, struct listing_wait, search);
+
+    wait->item->err = search->err;
+    wait->item->found = search->err == ERR_NONE ? search->found.offset : -1;
+    listing_end_search(wait->listing);
+}
+
+/* The first pass has started the loads of all partitions. */
+static void listing_searched(struct work *work)
+{
+    struct group_listing *o = container_of(work, struct group_listing, work);
+
+    o->searches_count = 1;
+    for (size_t i = 0; i < o->count; i++) {
+        struct listing_wait *wait;
+
+        if (o->items[i].err != ERR_LOADING) {
+            continue;
+        }
+        wait = ARENA_NEW(&o->call->arena, struct listing_wait);
+        *wait = (struct listing_wait){.search = {.log = o->items[i].log,
+                                                 .timestamp_ms = o->time->whole,
+                                                 .done = listing_waited},
+                                      .listing = o,
+                                      .item = &o->items[i]};
+        o->searches_count++;
+        log_time_job_submit(&wait->search);
+        log_job_limit_wait(&wait->search.job, LIVE_STORE_WAIT_MS);
+    }
+    listing_end_search(o);
 }
 
 /* Without a controller, the broker answers with what it knows. */

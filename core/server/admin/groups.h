@@ -34,6 +34,7 @@ struct group_listing {
     size_t lost; /* offsets of topics that are deleted */
     struct controller_barrier barrier;
     struct work work;
+    size_t searches_count; /* that wait for the store */
 };
 
 /* Finds the partitions that the request asks for, and their numbers as of this

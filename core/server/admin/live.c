@@ -292,6 +292,11 @@ const struct admin_verb admin_live_verbs[] = {
      "Reads \"bytes\" from \"offset\" of a \"partition\" of a \"topic\", as "
      "its serializers give them to consumers.",
      log_render, ADMIN_HERE, ADMIN_SUPERUSER | ADMIN_OR_JOB},
+    {"log.tiered",
+     "Reads \"bytes\" from \"offset\" of a \"partition\" of a tiered "
+     "\"topic\", or finds its first record \"since\" a time; "
+     "\"local_only\": without the store.",
+     log_tiered, ADMIN_HERE, ADMIN_SUPERUSER | ADMIN_OR_JOB},
     {"pipeline.checkpoint",
      "Gives the last checkpoint of a \"pipeline\", and the ids of \"topics\".",
      pipeline_checkpoint, ADMIN_HERE, ADMIN_SUPERUSER},

@@ -55,6 +55,7 @@ void live_problems(struct admin_call *call);     /* problems.c */
 void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);
+void log_tiered(struct admin_call *call);
 void mirror_topics_list(struct admin_call *call);
 void mirror_store(struct admin_call *call);         /* mirror_store.c */
 void pipeline_checkpoint(struct admin_call *call);  /* pipeline_verbs.c */
@@ -64,6 +65,12 @@ void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
 
 /* The member "broker", unless admin_end_row() adds it. */
 struct json_member live_name_broker(const struct admin_call *call);
+
+/* A verb waits this long for the store: less than a relay for its answer. */
+enum { LIVE_STORE_WAIT_MS = 5000 };
+
+/* The cause and the remedy of a failed read or search; a static text. */
+const char *live_explain_read(const struct log *log, enum err err);
 
 struct problems;
 struct queue_survey;

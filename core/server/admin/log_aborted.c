@@ -2,7 +2,7 @@
  * range of offsets.
  *
  * `tidemark sql` reads records from files, but cannot trust .txnindex: only the
- * open log knows whether that file is complete. The first row has the log's
+ * open log knows whether that file is complete. The first row has the local
  * start. The second one has the entries attached, as in .txnindex. */
 #include "server/admin/live.h"
 

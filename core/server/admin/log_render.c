@@ -159,11 +159,15 @@ static void log_render_pinned(struct log_job *read)
         log_render_start(job);
         return;
     }
+    if (err == ERR_LOADING && log_job_retry(read)) {
+        return;
+    }
     log_render_release(job);
     if (!err || err == ERR_OFFSET_OUT_OF_RANGE) {
         admin_done(job->call);
     } else {
-        log_render_end(job->call);
+        admin_fail(job->call, "could not read the batch: %s",
+                   live_explain_read(read->log, err));
     }
 }
 
@@ -193,6 +197,7 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
                                  .run = log_render_pin,
                                  .done = log_render_pinned};
     log_job_submit(&job->read);
+    log_job_limit_wait(&job->read, LIVE_STORE_WAIT_MS);
 }
 
 void log_render(struct admin_call *call)

@@ -2,6 +2,7 @@
 #include "server/metrics/group_measure.h"
 
 #include "base/mem.h"
+#include "storage/log/log_estimate.h"
 #include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
 #include "storage/producer/aborted_set_core.h"
@@ -98,9 +99,16 @@ static void measure_read_run(struct log_job *job)
     int64_t offset = read->offset; /* a try that meets cold bytes is repeated */
 
     read->at_ms = -1;
-    for (int i = 0;
-         i < MEASURE_HIDDEN_MAX && measure_read_header(read, offset, &batch);
-         i++) {
+    for (int i = 0; i < MEASURE_HIDDEN_MAX; i++) {
+        struct log_object object;
+
+        if (log_find_stored_record(job->log, &offset, &object)) {
+            read->at_ms = log_estimate_ms(&object, offset);
+            return;
+        }
+        if (!measure_read_header(read, offset, &batch)) {
+            return;
+        }
         if (!measure_is_hidden(job->log, &batch)) {
             read->at_ms = measure_estimate_ms(&batch, offset);
             return;

@@ -19,6 +19,7 @@ void batch_reader_init(struct batch_reader *reader,
                               .from = from,
                               .to = to,
                               .since = since,
+                              .given_end = -1,
                               .payload_bytes_max = READER_BATCH_BYTES_MAX};
 }
 
@@ -41,6 +42,18 @@ void batch_reader_restart(struct batch_reader *reader, int64_t offset)
     reader_close(reader);
     reader->segments->is_current = false;
     reader->from = offset;
+}
+
+void batch_reader_give(struct batch_reader *reader, struct file *file,
+                       uint64_t bytes, int64_t end)
+{
+    reader->file = file;
+    reader->files++;
+    reader->given_end = end;
+    reader->low = 0;
+    reader->has_gap = false;
+    scan_init(&reader->scan, file, 0, bytes);
+    reader->scan.headers_only = true;
 }
 
 /* ---- where to begin ---- */
@@ -152,14 +165,28 @@ static void reader_seek(struct batch_reader *reader, int64_t base)
     }
 }
 
+static enum err reader_report_gap(struct batch_reader *reader, struct why *why)
+{
+    return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
+                   "no file in \"%s\" has offset %" PRId64,
+                   reader->segments->folder, reader->from);
+}
+
 /* Opens the file that has from, or the next one. */
 static enum err reader_open(struct batch_reader *reader, struct why *why)
 {
     struct segment_name name = {0};
     uint64_t end = 0;
-    enum err err = segment_list_open(reader->segments, reader->from, &name,
-                                     &reader->file, why);
+    enum err err = reader->from < reader->segments->files_from
+                       ? reader_report_gap(reader, why)
+                       : segment_list_open(reader->segments, reader->from,
+                                           &name, &reader->file, why);
 
+    if (!err && reader->segments->reports_gaps && name.base > reader->from) {
+        file_close(reader->file);
+        reader->file = NULL;
+        return reader_report_gap(reader, why);
+    }
     if (err == ERR_NOT_FOUND) {
         return why_wrap(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                         "the files are gone; was the topic deleted?");
@@ -169,6 +196,7 @@ static enum err reader_open(struct batch_reader *reader, struct why *why)
     }
     reader->files++;
     reader->name = name;
+    reader->given_end = -1;
     reader->opened_at = reader->from;
     reader->is_behind_damage = false;
     err = file_size(reader->file, &end, why);
@@ -204,6 +232,9 @@ static enum err reader_step_over(struct batch_reader *reader, struct why *why)
                        ", below its high watermark %" PRId64
                        ": see tidemark log check",
                        reader->segments->folder, reader->from, reader->to);
+    }
+    if (reader->segments->reports_gaps) {
+        return reader_report_gap(reader, why);
     }
     reader->has_skipped |= reader->is_behind_damage;
     reader->from = next;
@@ -269,6 +300,7 @@ static bool reader_is_too_high(const struct batch_reader *reader,
     int64_t last = batch_last_offset(header);
 
     return header->base_offset > reader->low && !reader->name.is_swap &&
+           !batch_reader_was_given(reader) &&
            last >= segment_list_next(segments, reader->name.base) &&
            segment_list_read(segments, NULL) == ERR_NONE &&
            last >= segment_list_next(segments, reader->name.base);
@@ -326,6 +358,14 @@ static enum err reader_advance(struct batch_reader *reader,
         err = err ? err : reader_step(reader, out, why);
         if (err != ERR_NOT_FOUND) {
             return err;
+        }
+        if (batch_reader_was_given(reader)) {
+            reader->from = MAX(reader->from, reader->given_end);
+            if (reader->from >= reader->to) {
+                return ERR_NOT_FOUND; /* its batches can still be taken */
+            }
+            reader_close(reader);
+            continue;
         }
         reader_close(reader);
         if (reader->from == reader->opened_at) {

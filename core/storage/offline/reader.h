@@ -34,6 +34,7 @@ struct batch_reader {
     int64_t opened_at;        /* from, when the file was opened */
     int64_t low;  /* the lowest offset that the file's next batch may have */
     bool has_gap; /* the last listing had no file with from */
+    int64_t given_end; /* of the file of batch_reader_give(); -1: another one */
 };
 
 /* to: at most the high watermark, unless stops_at_damage. since: INT64_MIN if
@@ -48,9 +49,19 @@ void batch_reader_fini(struct batch_reader *reader);
  * may lie below from.
  * Errors: ERR_NOT_FOUND (the end), ERR_DAMAGED (why says what is damaged, and
  *         how to read on behind it), ERR_UNKNOWN_TOPIC_OR_PARTITION (the files
- *         are gone), ERR_DISK, ERR_LIMIT. */
+ *         are gone), ERR_DISK, ERR_LIMIT, ERR_OFFSET_OUT_OF_RANGE (no file has
+ *         `from`, and the list reports gaps). */
 MUST_USE enum err batch_reader_next(struct batch_reader *reader,
                                     struct scan_batch *out, struct why *why);
+/* After ERR_OFFSET_OUT_OF_RANGE. Takes over a file with all wanted batches from
+ * `from` up to `end`. */
+void batch_reader_give(struct batch_reader *reader, struct file *file,
+                       uint64_t bytes, int64_t end);
+/* Whether the last batch came from such a file. */
+static inline bool batch_reader_was_given(const struct batch_reader *reader)
+{
+    return reader->given_end >= 0;
+}
 /* Goes on at this offset, in files that are listed and opened afterwards. */
 void batch_reader_restart(struct batch_reader *reader, int64_t offset);
 
@@ -68,7 +79,8 @@ MUST_USE enum err batch_reader_damaged(const struct batch_reader *reader,
                                        const char *what, struct why *why);
 
 /* An offset a few batches before this one; or the base of its segment, if the
- * batches before it are all older than since.
+ * batches before it are all older than since. It is above `offset` if the files
+ * begin there.
  * Errors: those of segment_list_find(). */
 MUST_USE enum err batch_reader_before(struct segment_list *segments,
                                       int64_t offset, int64_t since,

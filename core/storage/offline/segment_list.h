@@ -15,12 +15,16 @@ struct segment_name {
     bool is_swap; /* compacted; not called .log yet */
 };
 
-/* Set the first three fields, and leave the rest zero. Ends with
+/* Set the fields up to files_from, and leave the rest zero. Ends with
  * segment_list_fini(). */
 struct segment_list {
     struct disk *disk;
     const char *folder; /* borrowed */
     bool skips_swaps;   /* lists only .log files */
+    /* For a tiered log: a batch_reader steps over no offsets that the files
+     * lack, and opens no file for an offset below files_from. */
+    bool reports_gaps;
+    int64_t files_from;
     /* Sorted by base. A .log.swap hides the .log with the same base. */
     struct segment_name *items;
     size_t count;

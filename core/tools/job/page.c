@@ -18,6 +18,7 @@ struct page_search {
     struct merge merge;
     struct receiver_partition *parts; /* room for all */
     struct memtext line;
+    bool is_unreadable; /* the last poll got KAFKA_STORAGE_ERROR */
 };
 
 /* receiver_cb */
@@ -101,6 +102,7 @@ static enum err page_read_chunks(struct page_search *search, struct why *why)
                         part->position >= part->end);
     }
     page->fetched_bytes += receiver.fetched_bytes;
+    search->is_unreadable = receiver.refused == ERR_KAFKA_STORAGE_ERROR;
     return err ? err : schema_lookup_check(page->schemas, why);
 }
 
@@ -141,6 +143,12 @@ enum err page_read(struct page *page, struct why *why)
             err = page_read_chunks(&search, why);
         }
         page_take_rows(&search);
+    }
+    if (search.is_unreadable && page->rows_count == 0) {
+        err = why_set(why, ERR_KAFKA_STORAGE_ERROR,
+                      "the broker could not read the records from its disk, or "
+                      "from the store of tiered storage: see `tidemark cluster "
+                      "status`");
     }
     for (int32_t i = 0; i < count; i++) {
         page->ranges[i] = merge_rest(&search.merge, i);

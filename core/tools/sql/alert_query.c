@@ -35,8 +35,9 @@ static void query_warn(enum sql_warning kind, const char *text)
 static void query_warn_of_label(struct alert_query *query, struct str name)
 {
     static const char *const changing[] = {
-        "lag",        "behind_ms",      "records", "catch_up_ms", "backlog",
-        "end_offset", "high_watermark", "bytes",   "*_per_second"};
+        "lag",          "behind_ms",  "records",        "catch_up_ms",
+        "backlog",      "end_offset", "high_watermark", "bytes",
+        "tiered_bytes", "tiered_end", "local_start",    "*_per_second"};
 
     for (size_t i = 0; i < ARRAY_COUNT(changing); i++) {
         if (sqlite3_strglob(changing[i], name.ptr) == 0) {

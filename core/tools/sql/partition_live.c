@@ -18,6 +18,9 @@ enum {
     LIVE_MARKERS_END,
     LIVE_GAPS_END,
     LIVE_BYTES,
+    LIVE_LOCAL_START,
+    LIVE_TIERED_END,
+    LIVE_TIERED_BYTES,
     LIVE_NEWEST_AT,
     LIVE_LAST_READ_AT,
     LIVE_OPENED_END,
@@ -32,10 +35,11 @@ enum {
         text, sizeof(text) - 1                                                 \
     }
 static const struct str live_names[LIVE_COLUMNS] = {
-    NAME("log_start"),   NAME("high_watermark"), NAME("last_stable_offset"),
-    NAME("records_end"), NAME("markers_end"),    NAME("gaps_end"),
-    NAME("bytes"),       NAME("newest_at"),      NAME("last_read_at"),
-    NAME("opened_end"),  NAME("lowest_read")};
+    NAME("log_start"),    NAME("high_watermark"), NAME("last_stable_offset"),
+    NAME("records_end"),  NAME("markers_end"),    NAME("gaps_end"),
+    NAME("bytes"),        NAME("local_start"),    NAME("tiered_end"),
+    NAME("tiered_bytes"), NAME("newest_at"),      NAME("last_read_at"),
+    NAME("opened_end"),   NAME("lowest_read")};
 
 /* What live_cells of an unknown value hold. */
 #define LIVE_UNKNOWN INT64_MIN
@@ -43,7 +47,8 @@ static const struct str live_names[LIVE_COLUMNS] = {
 struct live_partition {
     int64_t cells[LIVE_COLUMNS];
     int64_t leader;
-    bool is_remote; /* the local copy lacks committed records */
+    bool is_remote;        /* the local copy lacks committed records */
+    bool has_older_broker; /* one of its copies cannot tier */
 };
 
 struct live_topic {
@@ -174,11 +179,19 @@ static void live_row(void *arg, const struct jsontree *row)
     }
     of = live_add_topic(live, topic);
     if (!of->is_whole) {
+        struct live_partition *p = live_add_partition(live, of, index);
+
+        if (cells[LIVE_LOG_START] != LIVE_UNKNOWN) {
+            p->has_older_broker |= cells[LIVE_LOCAL_START] == LIVE_UNKNOWN;
+            cells[LIVE_LOCAL_START] =
+                MAX(cells[LIVE_LOCAL_START], cells[LIVE_LOG_START]);
+            cells[LIVE_TIERED_BYTES] = MAX(cells[LIVE_TIERED_BYTES], 0);
+        }
         if (str_is_null(of->view_of)) {
             of->view_of =
                 arena_str(&live->arena, jsontree_member(row, "view_of")->text);
         }
-        live_merge(live_add_partition(live, of, index), cells, row);
+        live_merge(p, cells, row);
     }
 }
 
@@ -295,6 +308,9 @@ enum err partition_live_range(struct partition_live *live, struct str topic,
     out->high_watermark = MAX(p->cells[LIVE_HIGH_WATERMARK], -1);
     out->records_end = MAX(p->cells[LIVE_RECORDS_END], -1);
     out->stable_offset = MAX(p->cells[LIVE_STABLE_OFFSET], -1);
+    out->local_start = MAX(p->cells[LIVE_LOCAL_START], -1);
+    out->tiered_end = MAX(p->cells[LIVE_TIERED_END], -1);
+    out->can_tier = !p->has_older_broker;
     out->remote = p->is_remote ? live_disk(live, p->leader) : NULL;
     out->view_of = of->view_of;
     out->remote_id = p->is_remote ? p->leader : -1;

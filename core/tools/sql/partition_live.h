@@ -2,11 +2,11 @@
  *
  * live_high_watermark(topic, partition), live_log_start, live_bytes,
  * live_last_stable_offset, live_records_end, live_markers_end, live_gaps_end,
- * live_newest_at, live_last_read_at, live_opened_end and live_lowest_read give
- * the member of that name of the broker's row, or NULL where it has none. They
- * ask the broker when they are first called, so a query that does not need them
- * costs nothing: first for the one topic, and for all topics at once when a
- * query needs many.
+ * live_local_start, live_tiered_end, live_tiered_bytes, live_newest_at,
+ * live_last_read_at, live_opened_end and live_lowest_read give the member of
+ * that name of the broker's row, or NULL where it has none. They ask the broker
+ * when they are first called, so a query that does not need them costs nothing:
+ * first for the one topic, and for all topics at once when a query needs many.
  */
 #ifndef SQL_PARTITION_LIVE_H
 #define SQL_PARTITION_LIVE_H
@@ -26,6 +26,9 @@ struct partition_range {
     int64_t high_watermark; /* -1: no leader has answered for it */
     int64_t records_end;    /* without the markers at the end; or -1 */
     int64_t stable_offset;  /* no transaction below it is open */
+    int64_t local_start;    /* on the leader's disk */
+    int64_t tiered_end;     /* -1: it is not tiered */
+    bool can_tier;          /* all its brokers know the verb log.tiered */
     /* The leader's disk, valid until partition_live_close(). NULL: the local
      * copy has all these records. */
     struct disk *remote;

@@ -190,8 +190,10 @@ static enum err records_enter(struct records_cursor *cursor,
         struct records_table *table =
             container_of(cursor->cursor.pVtab, struct records_table, table);
 
-        cursor->fetch = (struct records_fetch){
-            .range = range, .is_backward = cursor->query.is_backward};
+        cursor->fetch =
+            (struct records_fetch){.range = range,
+                                   .tiered_end = log->tiered_end,
+                                   .is_backward = cursor->query.is_backward};
         cursor->row = &cursor->fetch.row;
         return records_fetch_start(&cursor->fetch, &table->consumer,
                                    str_of(cursor->topic),

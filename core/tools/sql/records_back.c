@@ -2,18 +2,23 @@
  *
  * Batches and records can only be found forwards. So an index gives a place
  * shortly before the end; the headers from there on are read into a list, and
- * the batches of the list from its end on. */
+ * the batches of the list from its end on. Tiered records have no index here,
+ * so their stretches adapt to the pieces that the broker gives. */
 #include "tools/sql/records_back.h"
 
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/must.h"
 
+enum { BACK_SPAN_FIRST = 64 };
+
 void records_back_init(struct records_back *back, struct records_folder *folder,
                        const struct records_range *range)
 {
-    *back = (struct records_back){
-        .range = *range, .folder = folder, .end = range->last + 1};
+    *back = (struct records_back){.range = *range,
+                                  .folder = folder,
+                                  .end = range->last + 1,
+                                  .span = BACK_SPAN_FIRST};
 }
 
 void records_back_fini(struct records_back *back)
@@ -53,14 +58,38 @@ static enum err back_list(struct records_back *back, int64_t end,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
+/* Sets the start of the stretch that ends at back->end. */
+static enum err back_find_start(struct records_back *back, struct why *why)
+{
+    struct records_folder *folder = back->folder;
+    int64_t last = back->end - 1;
+    enum err err = ERR_NONE;
+
+    back->start = INT64_MAX;
+    if (last >= folder->segments.files_from) {
+        err = batch_reader_before(&folder->segments, last, back->range.since,
+                                  &back->start, why);
+    }
+    if (back->start > last) { /* its records are tiered, or deleted */
+        back->span = back->batches.files > 1
+                         ? MAX(back->span / 2, (int64_t)1)
+                         : MIN(back->span, INT64_MAX / 4) * 2;
+        back->start =
+            folder->segments.reports_gaps && last >= folder->young_from
+                ? back->end - back->span
+                : 0;
+    }
+    back->start = MAX(back->start, back->range.first);
+    return err;
+}
+
 /* Goes to the stretch before the last one. */
 static enum err back_find(struct records_back *back, struct why *why)
 {
     int64_t end = back->end;
-    enum err err = batch_reader_before(&back->folder->segments, end - 1,
-                                       back->range.since, &back->start, why);
+    enum err err = back_find_start(back, why);
 
-    back->start = MAX(back->start, back->range.first);
+    back->range.last = end - 1; /* a stretch may end inside a batch */
     err = err ? err : back_list(back, end, why);
     while (!err && back->count > 0 && back->batches.files != back->file) {
         /* A file behind theirs was opened: not again. */

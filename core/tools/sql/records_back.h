@@ -12,6 +12,7 @@ struct records_back {
     struct records_folder *folder;
     int64_t end;   /* what lies behind was given, or is in the list */
     int64_t start; /* records below are not of the list, whatever batch */
+    int64_t span;  /* the offsets of a stretch that no file has */
     struct batch_reader batches;
     struct scan_batch *list; /* batches before the last one */
     size_t count;

@@ -120,10 +120,24 @@ static enum err count_check_interrupt(const struct records_count *count,
                : ERR_NONE;
 }
 
+/* The reader has met an object: counts the offsets up to the local start. */
+static void count_in_store(const struct count_partition *p,
+                           struct batch_reader *reader, struct count_pass *pass)
+{
+    const struct log_object *object = &p->folder.object;
+    bool is_last = object->end_offset >= p->log.local_start;
+    int64_t end = MIN(is_last ? object->records_end : p->log.local_start,
+                      MIN(pass->to, p->log.records_end));
+
+    pass->records += MAX(end - reader->from, INT64_C(0));
+    batch_reader_restart(reader, MAX(object->end_offset, p->log.local_start));
+}
+
 static enum err count_in_files(const struct records_count *count,
-                               struct records_folder *folder,
+                               struct count_partition *p,
                                struct count_pass *pass, struct why *why)
 {
+    struct records_folder *folder = &p->folder;
     struct batch_reader reader;
     struct scan_batch batch;
     enum err err = ERR_NONE;
@@ -132,6 +146,11 @@ static enum err count_in_files(const struct records_count *count,
                       INT64_MIN);
     for (int64_t i = 1; !err; i++) {
         err = records_folder_next(folder, &reader, &batch, why);
+        if (err == ERR_LOADING) {
+            count_in_store(p, &reader, pass);
+            err = ERR_NONE;
+            continue;
+        }
         if (!err && i > pass->batches_max) {
             pass->to = batch.header.base_offset;
             break;
@@ -188,6 +207,7 @@ static enum err count_find_partition(struct records_count *count,
                                       .index = index,
                                       .log = log};
         records_folder_init(&p->folder, &count->options, &log, topic, index);
+        p->folder.avoids_store = true;
         *ARRAY_PUSH(NULL, p->points, p->points_count, p->points_capacity) =
             (struct count_point){log.stable_offset, 0};
         (void)map_put(&count->partitions, key, p);
@@ -249,10 +269,12 @@ static enum err count_from(struct records_count *count,
         *records = next.records + next.offset - from;
         return ERR_NONE;
     }
+    if (!str_is_null(p->log.view_of) && from < p->log.local_start) {
+        return ERR_NOT_FOUND;
+    }
     count_add_passed(&pass, from);
-    err = str_is_null(p->log.view_of)
-              ? count_in_files(count, &p->folder, &pass, why)
-              : count_in_view(count, p, &pass, why);
+    err = str_is_null(p->log.view_of) ? count_in_files(count, p, &pass, why)
+                                      : count_in_view(count, p, &pass, why);
     if (!err) {
         count_keep_pass(p, at, &pass);
         *records = next.records + pass.records;
@@ -359,7 +381,7 @@ static bool count_has_gaps(struct records_count *count,
     }
     pass.from = MAX(lag->offset, p->log.log_start);
     pass.to = MIN(lag->offset + lag->lag, p->log.stable_offset);
-    err = pass.from < pass.to ? count_in_files(count, &p->folder, &pass, &why)
+    err = pass.from < pass.to ? count_in_files(count, p, &pass, &why)
                               : ERR_NOT_FOUND;
     mem_free(pass.passed);
     gaps = pass.to - pass.from - pass.records;

@@ -5,7 +5,9 @@
  *   live_note_lag(topic, partition, offset, lag)  0; see records_count_note()
  *
  * It reads the headers of batches, and each of them about once in a query. The
- * records of a view are fetched with the caller's rights. */
+ * records of a view are fetched with the caller's rights. It never reads the
+ * store: there each offset counts as a record, and a view's count is unknown.
+ */
 #ifndef SQL_RECORDS_COUNT_H
 #define SQL_RECORDS_COUNT_H
 

@@ -21,6 +21,7 @@ enum {
      * a single poll long. */
     FETCH_STALL_MS = 2000,
     FETCH_STALL_POLLS = 10,
+    FETCH_STORE_STALL_MS = 20000, /* a partition seems empty while it loads */
     FETCH_PAUSE_MS = 100,
 };
 
@@ -75,6 +76,11 @@ static enum err fetch_explain_stall(const struct records_fetch *fetch,
                       "at a record that fails; see `tidemark plugin list` and "
                       "the table plugin_errors");
     }
+    if (fetch->partition.position < fetch->tiered_end) {
+        (void)why_wrap(why, ERR_TIMEOUT,
+                       "the store of tiered storage may be away (see "
+                       "`tidemark cluster status`)");
+    }
     return why_wrap(why, ERR_TIMEOUT,
                     "could not read %.*s-%" PRId32 " from offset %" PRId64
                     " on",
@@ -87,19 +93,24 @@ static enum err fetch_poll(struct records_fetch *fetch, struct why *why)
 {
     struct receiver *receiver = &fetch->receiver;
     int64_t position = fetch->partition.position;
-    int64_t until_ms = client_now_ms() + FETCH_STALL_MS;
+    int64_t began_ms = client_now_ms();
+    bool is_tiered = position < fetch->tiered_end;
 
     for (int polls = 1;; polls++) {
+        int64_t stall_ms;
         enum err err;
 
         why->text[0] = '\0';
-        err = receiver_poll(receiver, 0, why);
+        err = receiver_poll(receiver, is_tiered ? FETCH_PAUSE_MS : 0, why);
         if (err || fetch->partition.position > position) {
             receiver->partition_bytes = MIN(2 * receiver->partition_bytes,
                                             (int32_t)FETCH_ASK_BYTES_MAX);
             return err;
         }
-        if (polls >= FETCH_STALL_POLLS && client_now_ms() >= until_ms) {
+        stall_ms = is_tiered && why->text[0] == '\0' ? FETCH_STORE_STALL_MS
+                                                     : FETCH_STALL_MS;
+        if (polls >= FETCH_STALL_POLLS &&
+            client_now_ms() >= began_ms + stall_ms) {
             return fetch_explain_stall(fetch, why);
         }
         client_sleep(receiver->client, FETCH_PAUSE_MS);

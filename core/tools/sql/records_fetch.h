@@ -20,6 +20,7 @@ struct records_consumer {
 /* Set the members up to is_backward; the rest begins as zero. */
 struct records_fetch {
     struct records_range range; /* below the last stable offset */
+    int64_t tiered_end;         /* records below may come from the store */
     bool is_backward;
     struct records_row row;   /* out; the size of its batch is -1 */
     struct record record;     /* out; valid until the next call */

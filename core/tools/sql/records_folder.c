@@ -2,6 +2,7 @@
 #include "tools/sql/records_folder.h"
 
 #include "base/mem.h"
+#include "tools/sql/records_tiered.h"
 #include "wire/marker.h"
 #include <inttypes.h>
 
@@ -16,10 +17,16 @@ void records_folder_init(struct records_folder *folder,
         .aborted = {.source = options->source,
                     .broker_id = log->remote_id,
                     .topic = str_dup(topic),
-                    .partition = partition}};
+                    .partition = partition},
+        .young_from = -1};
     folder->segments = (struct segment_list){
         .disk = log->remote != NULL ? log->remote : options->disk,
-        .folder = folder->path};
+        .folder = folder->path,
+        .reports_gaps = log->can_tier};
+    /* Another broker's open file does not outlive its local retention. */
+    if (log->remote != NULL && log->tiered_end >= 0) {
+        folder->segments.files_from = log->stable_offset;
+    }
 }
 
 void records_folder_fini(struct records_folder *folder)
@@ -40,7 +47,13 @@ enum err records_folder_next(struct records_folder *folder,
         int64_t offset = reader->from;
         enum err err = batch_reader_next(reader, out, why);
 
-        if (err) {
+        if (err == ERR_OFFSET_OUT_OF_RANGE) {
+            err = records_tiered_load(folder, reader, why);
+            if (!err) {
+                continue;
+            }
+        }
+        if (err || batch_reader_was_given(reader)) {
             return err;
         }
         if (batch->record_count <= 0 ||
@@ -59,6 +72,11 @@ enum err records_folder_next(struct records_folder *folder,
             if (err) {
                 return err;
             }
+        } else if (folder->segments.reports_gaps &&
+                   batch_last_offset(batch) < folder->aborted.log_start) {
+            /* Only the store still knows the outcome of its transaction. */
+            folder->segments.files_from = folder->aborted.log_start;
+            batch_reader_restart(reader, offset);
         } else if (!records_aborted_hides(&folder->aborted, batch)) {
             return ERR_NONE;
         }

@@ -1,9 +1,11 @@
 /* records_folder.h - the files of a partition that a query reads, and the
- * batches in them that a consumer would get. */
+ * batches in them that a consumer would get. If the partition is tiered, a
+ * broker gives the batches that the files lack. */
 #ifndef SQL_RECORDS_FOLDER_H
 #define SQL_RECORDS_FOLDER_H
 
 #include "base/str.h"
+#include "storage/log/log_tier.h"
 #include "storage/offline/reader.h"
 #include "tools/sql/records.h"
 #include "tools/sql/records_aborted.h"
@@ -15,6 +17,11 @@ struct records_folder {
     char *path; /* of the partition */
     struct segment_list segments;
     struct records_aborted aborted;
+    bool avoids_store;        /* an option, for lag */
+    struct log_object object; /* out: that it has met last instead */
+    /* The first offset whose record is as young as the readers' `since`, which
+     * is the same for all; -1: not asked yet. */
+    int64_t young_from;
 };
 
 /* log: says whose files are read. Reads nothing yet. */
@@ -25,7 +32,8 @@ void records_folder_init(struct records_folder *folder,
 void records_folder_fini(struct records_folder *folder);
 
 /* batch_reader_next() without markers, empty batches and aborted transactions.
- * reader: of folder->segments. Errors: as there. */
+ * reader: of folder->segments. Errors: as there, and those of
+ * records_tiered_load(). */
 MUST_USE enum err records_folder_next(struct records_folder *folder,
                                       struct batch_reader *reader,
                                       struct scan_batch *out, struct why *why);

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
-#include "tools/sql/records_folder.h"
+#include "tools/sql/records_tiered.h"
 #include "wire/record.h"
 #include <inttypes.h>
 #include <sqlite3.h>
@@ -47,6 +47,7 @@ struct records_times {
     size_t kept_bytes;
     size_t unpacked_bytes;
     bool takes_headers; /* for this lookup: no batch is unpacked */
+    bool reads_store;   /* for this lookup: no time is estimated */
 };
 
 static void times_forget(struct records_times *times)
@@ -260,8 +261,13 @@ static enum err times_look_up(struct records_times *times, struct str topic,
             records_folder_init(&it->folder, &times->options, log, topic,
                                 partition);
         }
+        it->folder.avoids_store = !times->reads_store;
         err = times_read(times, &it->folder, offset, log->high_watermark,
                          &batch, why);
+        if (err == ERR_LOADING) {
+            *timestamp_ms = log_estimate_ms(&it->folder.object, offset);
+            return ERR_NONE;
+        }
         if (err) {
             return err;
         }
@@ -295,7 +301,7 @@ enum err records_time_find(struct records_times *times, struct str topic,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-/* sqlite3_create_function_v2()'s function */
+/* live_unread_at() */
 static void times_call(sqlite3_context *context, int count,
                        sqlite3_value **values)
 {
@@ -321,6 +327,17 @@ static void times_call(sqlite3_context *context, int count,
     times->takes_headers = false;
 }
 
+/* record_time() */
+static void times_call_exact(sqlite3_context *context, int count,
+                             sqlite3_value **values)
+{
+    struct records_times *times = sqlite3_user_data(context);
+
+    times->reads_store = true;
+    times_call(context, count, values);
+    times->reads_store = false;
+}
+
 struct records_times *
 records_time_register(struct sqlite3 *db, const struct records_options *options)
 {
@@ -329,6 +346,9 @@ records_time_register(struct sqlite3 *db, const struct records_options *options)
     times->options = *options;
     must(sqlite3_create_function_v2(
              db, "record_time", 3, SQLITE_UTF8 | SQLITE_INNOCUOUS, times,
-             times_call, NULL, NULL, times_close) == SQLITE_OK);
+             times_call_exact, NULL, NULL, times_close) == SQLITE_OK);
+    must(sqlite3_create_function(db, "live_unread_at", 3,
+                                 SQLITE_UTF8 | SQLITE_INNOCUOUS, times,
+                                 times_call, NULL, NULL) == SQLITE_OK);
     return times;
 }

@@ -14,11 +14,13 @@ struct records_times;
  * timestamp of the first record at the offset or behind it, in ms; NULL: there
  * is none. Where all records of a batch came within a tenth of a second, the
  * first one's counts for all. So it does for any batch once the query has
- * unpacked 256 MiB. options: copied. The connection owns the result. */
+ * unpacked 256 MiB. live_unread_at() is the same for lag: it estimates the
+ * times of records in the store, which it never reads. options: copied. The
+ * connection owns the result. */
 struct records_times *
 records_time_register(struct sqlite3 *db,
                       const struct records_options *options);
-/* The same function, without the limit. timestamp_ms: -1 for NULL.
+/* live_unread_at(), without the limit. timestamp_ms: -1 for NULL.
  * Errors: those of partition_live_range() and batch_reader_take(). */
 MUST_USE enum err records_time_find(struct records_times *times,
                                     struct str topic, int64_t partition,

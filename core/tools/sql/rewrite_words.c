@@ -29,6 +29,7 @@ static const struct {
     {"mirrors", "state", "copying waiting stopped promoted"},
     {"pipelines", "state", "starting running failing paused waiting"},
     {"alerts", "state", "pending firing failed"},
+    {"tier_objects", "state", "uploading stored lost deleting"},
     {"*groups", "type", "classic consumer share"},
     {"*groups", "protocol_type", "consumer connect share"},
     {"schema*", "type", "AVRO PROTOBUF JSON"},

@@ -246,10 +246,13 @@ describe_config(const struct describe_configs_response_resource *config,
  * some were compacted away. */
 static void describe_table(const struct describe *d, struct arena *arena)
 {
+    bool is_tiered =
+        str_eq(configs_value(&d->configs, STR_LIT("remote.storage.enable")),
+               STR_LIT("true"));
     struct print_table table = {.arena = arena,
                                 .titles = {"PARTITION", "LEADER", "REPLICAS",
                                            "IN SYNC", "FIRST", "END", "RECORDS",
-                                           "BYTES"},
+                                           is_tiered ? "LOCAL BYTES" : "BYTES"},
                                 .columns = d->has_bytes ? 8 : 7};
 
     describe_title(d);

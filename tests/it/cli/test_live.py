@@ -41,7 +41,8 @@ def test_partitions(live, raw, topic, log_dir):
     size = (log_dir / f"{topic}-0" / f"{0:020}.log").stat().st_size
     empty = {"topic": topic, "log_start": 0, "high_watermark": 0, "bytes": 0,
              "newest_at": None, "last_read_at": None, "opened_end": 0,
-             "lowest_read": None, "last_stable_offset": 0, "records_end": 0}
+             "lowest_read": None, "last_stable_offset": 0, "records_end": 0,
+             "local_start": 0}
     full = {**empty, "high_watermark": 4, "bytes": size, "newest_at": 5000,
             "last_stable_offset": 4, "records_end": 4}
     rows = [{**full, "partition": 0}, {**empty, "partition": 1}]

@@ -27,7 +27,8 @@ PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.decoder"}
 SUPERUSER = {"mirror.topics", "mirror.stop",
              "log.files", "log.render", "log.aborted", "backup.partitions",
-             "backup.read", "backup.key", "backup.hold", "connect"}
+             "log.tiered", "backup.read", "backup.key", "backup.hold",
+             "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
          "transactional_id": "hidden", "serial": 1, "unused_ms": 1,

@@ -313,9 +313,10 @@ export function deleteTopic(topic) {
       update();
     });
   const text = sql`select sum(high_watermark - log_start) as records, sum(bytes) as bytes, max(last_read_at) as read_at,
-    (select json_group_array(distinct group_id) from offsets) as groups from partitions`;
+    sum(tiered_bytes) as tiered_bytes, (select json_group_array(distinct group_id) from offsets) as groups from partitions`;
   losses.append(live({ signal }, (signal) => query(text, { signal, onlyTopic: name }), ([row]) => facts([
     !isView && ["Records", `${format.count(row.records)} (${format.bytes(row.bytes)})`],
+    row.tiered_bytes > 0 && ["In the store", format.bytes(row.tiered_bytes)],
     row.read_at != null && ["Last read", format.ago(row.read_at)],
     ["Groups", row.groups === "[]" ? (session.superuser ? "None" : "None that you may describe") : someOf(JSON.parse(row.groups))],
   ])));

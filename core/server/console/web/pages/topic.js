@@ -20,7 +20,7 @@ const READER_ROWS = 10;
 
 /** The queries of this page run with `onlyTopic`, so `partitions` has no other topic. */
 const SUMS = sql`select count(*) as partitions, sum(bytes) as bytes, sum(high_watermark - log_start) as records,
-  max(newest_at) as newest_at, max(last_read_at) as last_read_at, min(json_array_length(replicas) - json_array_length(adding)) as copies,
+  sum(tiered_bytes) as tiered_bytes, max(newest_at) as newest_at, max(last_read_at) as last_read_at, min(json_array_length(replicas) - json_array_length(adding)) as copies,
   max(min_insync) as min_insync, min(${HEALTH}) as health from partitions`;
 /** Below feature level 8, `topics` lacks view_definition, and the inner query finds the outer one. */
 const TOPICS = sql`select t.*, (select json_remove(nullif(view_definition, ''), '$.from', '$.on_error', '$.tombstones')
@@ -55,7 +55,7 @@ function readersCard(view) {
 }
 
 /** @param {string} name @param {Row} sums @param {import("./history.js").Latest} latest */
-function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }, latest) {
+function tilesOf(name, { partitions, bytes, tiered_bytes, records, newest_at, copies, health }, latest) {
   return tiles(
     tile({
       label: "Records",
@@ -63,7 +63,7 @@ function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }
       hint: records == null ? "no leader answers" : newest_at == null ? "none yet" : ["newest: ", moment(newest_at)],
       href: lacks("read", "topic", name) ? undefined : href(["topics", name, "records"]),
     }),
-    tile({ label: "Size", value: format.bytes(bytes), hint: "without copies" }),
+    tile({ label: "Size", value: format.bytes(bytes), hint: tiered_bytes > 0 ? `on disk; ${format.bytes(tiered_bytes)} tiered` : "without copies" }),
     tile({
       label: "Partitions",
       value: format.count(partitions),
@@ -133,6 +133,13 @@ function endCell({ high_watermark, last_stable_offset }) {
     : format.count(high_watermark);
 }
 
+/** @param {Row} row */
+const sizeCell = ({ bytes, share, local_start, tiered_end, tiered_bytes }) => [
+  format.bytes(bytes), h("span.wide-only", "\u2002", meter(share)),
+  tiered_end != null && h("div.muted",
+    { title: `The disk has the offsets from ${format.count(local_start)} on, and the store those below ${format.count(tiered_end)}` },
+    `${format.bytes(tiered_bytes)} tiered`)];
+
 /** @param {View} view @param {string | null} source of a view; empty if it is hidden */
 function partitionsTab(view, source) {
   const { topic } = view.params;
@@ -149,13 +156,7 @@ function partitionsTab(view, source) {
       { key: "log_start", label: "First offset", numeric: true, wide: true },
       { key: "high_watermark", label: "End offset", numeric: true, wide: true, cell: endCell },
       { key: "records", label: "Records", hint: "Counted by offsets", numeric: true, sortable: true },
-      {
-        key: "bytes",
-        label: "Size",
-        numeric: true,
-        sortable: true,
-        cell: ({ bytes, share }) => [format.bytes(bytes), h("span.wide-only", "\u2002", meter(share))],
-      },
+      { key: "bytes", label: "Size", numeric: true, sortable: true, cell: sizeCell },
       { key: "newest_at", label: "Last record", numeric: true, sortable: true, wide: true, format: moment },
     ],
     load: (state) => pagedQuery(PARTITIONS, state, { onlyTopic: topic }),

@@ -22,7 +22,7 @@ function listOf(search, showsInternal) {
     from (select name as topic, partitions, (select view_of from topics where name = t.name) as view_of
       from topics t, (select null as view_of) where ${matches})
     left join (select topic, sum(bytes) as bytes, sum(high_watermark - log_start) as records, max(newest_at) as newest_at,
-      min(${HEALTH}) as health from partitions where ${matches} group by topic) using (topic)
+      sum(tiered_bytes) as tiered_bytes, min(${HEALTH}) as health from partitions where ${matches} group by topic) using (topic)
     left join (select topic, count(*) as readers, max(lag) as lag, max(leaderless) as leaderless
       from (select topic, sum(lag) as lag, ${LEADERLESS} from lag where ${matches} group by group_id, topic) group by topic) using (topic)
     left join (select topic, max(value) filter (where metric = 'records_in_per_second') as rate,
@@ -34,12 +34,15 @@ const nameCell = ({ topic, view_of, health }) => h("span.toolbar",
   h("a.clip", { href: href(["topics", topic]), title: topic }, h("strong", topic)),
   kindBadges({ name: topic, view_of }), health != null && health < HEALTHY && healthBadge(health));
 
+/** @param {Row} row */
+const sizeCell = ({ bytes, tiered_bytes }) => [format.bytes(bytes), tiered_bytes > 0 && h("div.muted", `${format.bytes(tiered_bytes)} tiered`)];
+
 /** @type {import("../ui/table.js").Column[]} */
 const COLUMNS = [
   { key: "topic", label: "Topic", sortable: true, cell: nameCell },
   { key: "partitions", label: "Partitions", numeric: true, sortable: true, wide: true },
   { key: "records", label: "Records", hint: "Counted by offsets", numeric: true, sortable: true, wide: true },
-  { key: "bytes", label: "Size", hint: "On disk, without copies", numeric: true, sortable: true, format: format.bytes },
+  { key: "bytes", label: "Size", hint: "On disk, without copies", numeric: true, sortable: true, cell: sizeCell },
   { key: "rate", label: "Produced", hint: "Records a second", numeric: true, sortable: true, wide: true, format: format.rate },
   { key: "newest_at", label: "Last record", numeric: true, sortable: true, wide: true, format: moment },
   { key: "readers", label: "Groups", hint: "Consumer groups that read it", numeric: true, sortable: true, wide: true },
