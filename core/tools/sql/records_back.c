@@ -75,7 +75,7 @@ static enum err back_find_start(struct records_back *back, struct why *why)
                          ? MAX(back->span / 2, (int64_t)1)
                          : MIN(back->span, INT64_MAX / 4) * 2;
         back->start =
-            folder->segments.reports_gaps && last >= folder->young_from
+            folder->segments.reports_gaps && last >= folder->tiered.young_from
                 ? back->end - back->span
                 : 0;
     }

@@ -124,7 +124,7 @@ static enum err count_check_interrupt(const struct records_count *count,
 static void count_in_store(const struct count_partition *p,
                            struct batch_reader *reader, struct count_pass *pass)
 {
-    const struct log_object *object = &p->folder.object;
+    const struct log_object *object = &p->folder.tiered.object;
     bool is_last = object->end_offset >= p->log.local_start;
     int64_t end = MIN(is_last ? object->records_end : p->log.local_start,
                       MIN(pass->to, p->log.records_end));
@@ -207,7 +207,7 @@ static enum err count_find_partition(struct records_count *count,
                                       .index = index,
                                       .log = log};
         records_folder_init(&p->folder, &count->options, &log, topic, index);
-        p->folder.avoids_store = true;
+        p->folder.tiered.avoids_store = true;
         *ARRAY_PUSH(NULL, p->points, p->points_count, p->points_capacity) =
             (struct count_point){log.stable_offset, 0};
         (void)map_put(&count->partitions, key, p);

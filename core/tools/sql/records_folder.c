@@ -2,7 +2,6 @@
 #include "tools/sql/records_folder.h"
 
 #include "base/mem.h"
-#include "tools/sql/records_tiered.h"
 #include "wire/marker.h"
 #include <inttypes.h>
 
@@ -18,7 +17,7 @@ void records_folder_init(struct records_folder *folder,
                     .broker_id = log->remote_id,
                     .topic = str_dup(topic),
                     .partition = partition},
-        .young_from = -1};
+        .tiered = {.of = &folder->aborted, .young_from = -1}};
     folder->segments = (struct segment_list){
         .disk = log->remote != NULL ? log->remote : options->disk,
         .folder = folder->path,
@@ -48,7 +47,7 @@ enum err records_folder_next(struct records_folder *folder,
         enum err err = batch_reader_next(reader, out, why);
 
         if (err == ERR_OFFSET_OUT_OF_RANGE) {
-            err = records_tiered_load(folder, reader, why);
+            err = records_tiered_load(&folder->tiered, reader, why);
             if (!err) {
                 continue;
             }

@@ -5,10 +5,9 @@
 #define SQL_RECORDS_FOLDER_H
 
 #include "base/str.h"
-#include "storage/log/log_tier.h"
 #include "storage/offline/reader.h"
 #include "tools/sql/records.h"
-#include "tools/sql/records_aborted.h"
+#include "tools/sql/records_tiered.h"
 
 /* For batch_reader_damaged(). */
 #define RECORDS_MISMATCH "its records are not as its header says"
@@ -17,11 +16,7 @@ struct records_folder {
     char *path; /* of the partition */
     struct segment_list segments;
     struct records_aborted aborted;
-    bool avoids_store;        /* an option, for lag */
-    struct log_object object; /* out: that it has met last instead */
-    /* The first offset whose record is as young as the readers' `since`, which
-     * is the same for all; -1: not asked yet. */
-    int64_t young_from;
+    struct records_tiered tiered;
 };
 
 /* log: says whose files are read. Reads nothing yet. */

@@ -71,11 +71,11 @@ static void tiered_take_row(void *arg, const struct jsontree *row)
 
 /* searches: asks for the first record that is young enough, and for no batch.
  */
-static enum err tiered_ask(const struct records_folder *folder,
+static enum err tiered_ask(const struct records_tiered *tiered,
                            const struct batch_reader *reader, bool searches,
                            struct tiered_piece *piece, struct why *why)
 {
-    const struct records_aborted *of = &folder->aborted;
+    const struct records_aborted *of = tiered->of;
     int doublings = (int)MIN(reader->files, (uint32_t)TIERED_DOUBLINGS_MAX);
     struct arena arena = {0};
     struct str request = JSON_PRINT(
@@ -85,8 +85,8 @@ static enum err tiered_ask(const struct records_folder *folder,
         JSON_NUMBER("offset", reader->from),
         JSON_NUMBER("bytes", TIERED_ASK_BYTES_MIN << doublings),
         JSON_IF(searches, JSON_NUMBER("since", reader->since)),
-        JSON_BOOL("local_only", folder->avoids_store));
-    enum err err;
+        JSON_BOOL("local_only", tiered->avoids_store));
+    enum err err = ERR_NONE;
     int tries = 0;
 
     do {
@@ -107,37 +107,37 @@ static enum err tiered_ask(const struct records_folder *folder,
     return err;
 }
 
-/* Fills the piece, and asks nothing if the folder knows the answer. */
-static enum err tiered_fill(struct records_folder *folder,
+/* Fills the piece, and asks nothing if the answer is known. */
+static enum err tiered_fill(struct records_tiered *tiered,
                             const struct batch_reader *reader,
                             struct tiered_piece *piece, struct why *why)
 {
-    bool searches = reader->since >= 0 && folder->young_from < 0;
+    bool searches = reader->since >= 0 && tiered->young_from < 0;
     enum err err;
 
-    if (reader->from < folder->young_from) {
-        piece->next = folder->young_from;
+    if (reader->from < tiered->young_from) {
+        piece->next = tiered->young_from;
         return ERR_NONE;
     }
-    if (folder->avoids_store && reader->from >= folder->object.first_offset &&
-        reader->from < folder->object.records_end) {
-        piece->object = folder->object;
+    if (tiered->avoids_store && reader->from >= tiered->object.first_offset &&
+        reader->from < tiered->object.records_end) {
+        piece->object = tiered->object;
         return ERR_NONE;
     }
-    err = tiered_ask(folder, reader, searches, piece, why);
+    err = tiered_ask(tiered, reader, searches, piece, why);
     if (!err && searches) {
-        folder->young_from = piece->next;
+        tiered->young_from = piece->next;
     }
     return err;
 }
 
-enum err records_tiered_load(struct records_folder *folder,
+enum err records_tiered_load(struct records_tiered *tiered,
                              struct batch_reader *reader, struct why *why)
 {
     static const struct disk_ops ops = {.close = tiered_close,
                                         .read = tiered_read};
     static struct disk disk = {&ops};
-    const struct records_aborted *of = &folder->aborted;
+    const struct records_aborted *of = tiered->of;
     struct tiered_piece *piece = MEM_NEW(struct tiered_piece);
     enum err err;
 
@@ -147,7 +147,7 @@ enum err records_tiered_load(struct records_folder *folder,
                       .fd = -1,
                       .path = mem_printf("the broker's answer for %s-%" PRId64,
                                          of->topic, of->partition)};
-    err = tiered_fill(folder, reader, piece, why);
+    err = tiered_fill(tiered, reader, piece, why);
     if (err) {
         err =
             why_wrap(why, ERR_DISK,
@@ -157,12 +157,12 @@ enum err records_tiered_load(struct records_folder *folder,
         batch_reader_give(reader, &piece->file, piece->bytes, piece->next);
         return ERR_NONE;
     } else if (piece->object.end_offset > 0) {
-        folder->object = piece->object;
+        tiered->object = piece->object;
         reader->from = MAX(reader->from, piece->object.first_offset);
         err = why_set(why, ERR_LOADING, "the records are in the store");
     } else {
-        folder->segments.reports_gaps = false;
-        folder->segments.files_from = 0;
+        reader->segments->reports_gaps = false;
+        reader->segments->files_from = 0;
     }
     file_close(&piece->file);
     return err;

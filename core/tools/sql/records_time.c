@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
-#include "tools/sql/records_tiered.h"
+#include "tools/sql/records_folder.h"
 #include "wire/record.h"
 #include <inttypes.h>
 #include <sqlite3.h>
@@ -261,11 +261,11 @@ static enum err times_look_up(struct records_times *times, struct str topic,
             records_folder_init(&it->folder, &times->options, log, topic,
                                 partition);
         }
-        it->folder.avoids_store = !times->reads_store;
+        it->folder.tiered.avoids_store = !times->reads_store;
         err = times_read(times, &it->folder, offset, log->high_watermark,
                          &batch, why);
         if (err == ERR_LOADING) {
-            *timestamp_ms = log_estimate_ms(&it->folder.object, offset);
+            *timestamp_ms = log_estimate_ms(&it->folder.tiered.object, offset);
             return ERR_NONE;
         }
         if (err) {
