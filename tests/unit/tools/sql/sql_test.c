@@ -189,7 +189,7 @@ static void stored_and_live_tables_join(void **state)
           "orders|[0,1]\n");
     check(w, "select * from partitions where bytes is not null",
           "orders|0|1|0|0|[1]|[1]|1|[]|[]|[]|0|1|10|500||"
-          "|10|[]|[]|0|0|0||||\n");
+          "|10|[]|[]|0|0|0|||||1||0\n");
     check(w, "select behind_ms from lag where lag = 0", "0\n");
 }
 
