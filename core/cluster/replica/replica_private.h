@@ -258,12 +258,13 @@ bool replica_losses_finish(struct replica *replica,
 int64_t replica_losses_allow(struct replica *replica, int64_t end);
 
 /* replica_tier.c */
-/* Call it before the replica takes a new start. objects: may be NULL. */
-void replica_follow_objects(struct replica *replica,
+/* Call it before the replica takes a new start. objects: may be NULL.
+ * Returns whether the stored range has changed. */
+bool replica_follow_objects(struct replica *replica,
                             const struct tier_partition *objects);
 /* Before it begins to lead: a log that lacks stored records, or has other ones,
- * begins again behind them. */
-void replica_skip_objects(struct replica *replica,
+ * begins again behind them. Returns whether it did. */
+bool replica_skip_objects(struct replica *replica,
                           const struct tier_partition *objects);
 /* Once it leads: ends the transactions whose markers it has lost with them. */
 void replica_end_spans(struct replica *replica,

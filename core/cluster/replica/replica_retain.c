@@ -8,6 +8,7 @@
 #include "storage/log/log_txn.h"
 #include "storage/log/log_expiry.h"
 #include "storage/log/log_space.h"
+#include "storage/log/log_tier.h"
 
 /* From one round to the next while more segments are due. A round renames files
  * for some milliseconds, and a request needs several turns of the loop: with a
@@ -44,11 +45,13 @@ static bool replica_take_read(struct replica *replica)
 static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
 {
     int64_t due;
+    int64_t tiers_due;
 
     log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
     due = log_retain(replica->log, wall_ms);
+    tiers_due = log_retain_tiers(replica->log, wall_ms);
     (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
-    return due;
+    return MIN(due, tiers_due);
 }
 
 /* Deletes old segments, compacts the log and closes idle files. Runs again

@@ -227,8 +227,9 @@ void replica_take_role(struct replica *replica,
 
     if (partition != NULL && partition->leader == core->node) {
         log_change_finish(replica->log);
-        if (core->role != REPLICA_LEADER) {
-            replica_skip_objects(replica, partition->tier);
+        if (core->role != REPLICA_LEADER &&
+            replica_skip_objects(replica, partition->tier)) {
+            replica_watch_disk(replica);
         }
     }
     replica_skip_to_start(replica, partition);
@@ -284,7 +285,10 @@ void replica_assign(struct replica *replica, const struct topic *topic)
                              log_next_offset(replica->log) == 0;
         replica->core.drops_history =
             partition->tier != NULL && !topic->settings.is_tiered;
-        replica_follow_objects(replica, partition->tier);
+        if (replica_follow_objects(replica, partition->tier)) {
+            replica_continue_retention(replica, 0);
+            wakeup_signal(replica->traffic);
+        }
     }
     log_allow_purging(replica->log,
                       partition != NULL &&

@@ -16,7 +16,7 @@ struct span_marker {
     uint8_t batch[MARKER_BYTES];
 };
 
-void replica_follow_objects(struct replica *replica,
+bool replica_follow_objects(struct replica *replica,
                             const struct tier_partition *objects)
 {
     if (objects != NULL && replica->tiered == NULL) {
@@ -25,10 +25,7 @@ void replica_follow_objects(struct replica *replica,
     }
     replica->core.history_start =
         tier_has_objects(objects) ? objects->log_start : -1;
-    if (replica->tiered != NULL && tier_log_update(replica->tiered, objects)) {
-        replica_continue_retention(replica, 0);
-        wakeup_signal(replica->traffic);
-    }
+    return replica->tiered != NULL && tier_log_update(replica->tiered, objects);
 }
 
 static int32_t replica_own_epoch_of(const void *log, int64_t offset)
@@ -36,7 +33,7 @@ static int32_t replica_own_epoch_of(const void *log, int64_t offset)
     return epochs_of(log_epochs(log), offset);
 }
 
-void replica_skip_objects(struct replica *replica,
+bool replica_skip_objects(struct replica *replica,
                           const struct tier_partition *objects)
 {
     struct log *log = replica->log;
@@ -50,7 +47,7 @@ void replica_skip_objects(struct replica *replica,
 
     if (!tier_has_objects(objects) ||
         (fork < 0 && own.end >= objects->tiered_end)) {
-        return;
+        return false;
     }
     if (fork >= 0) {
         trace(TRACE_WARN,
@@ -61,10 +58,9 @@ void replica_skip_objects(struct replica *replica,
               (long long)objects->tiered_end);
     }
     /* A log that fails here is ending the process already. */
-    if (fork < 0 ? !log_restart_at(log, objects->tiered_end, NULL)
-                 : !log_restart_keeping(log, objects->tiered_end, fork, NULL)) {
-        replica_watch_disk(replica);
-    }
+    return fork < 0
+               ? !log_restart_at(log, objects->tiered_end, NULL)
+               : !log_restart_keeping(log, objects->tiered_end, fork, NULL);
 }
 
 static void replica_span_ended(struct log_append *append, enum err err)
@@ -84,9 +80,12 @@ static bool replica_lacks_marker(struct replica *replica, int64_t producer_id,
 
     log_open_txns(replica->log, LOG_ALL_CLIENTS, &open);
     txn = open_txns_find(&open, producer_id);
-    lacks = log_end_offset(replica->log) == tiered_end ||
-            (txn != NULL && txn->first_offset < tiered_end &&
-             !replica_needs_repair(replica));
+    lacks =
+        log_end_offset(replica->log) == tiered_end ||
+        (txn != NULL && txn->first_offset < tiered_end &&
+         !log_damage_in(replica->log,
+                        MAX(txn->first_offset, log_local_start(replica->log)),
+                        INT64_MAX, NULL));
     open_txns_fini(&open);
     return lacks;
 }

@@ -698,11 +698,6 @@ int64_t log_flushed_end(const struct log *log)
     return atomic_load_explicit(&log->view.flushed, memory_order_acquire);
 }
 
-int64_t log_local_start(const struct log *log)
-{
-    return atomic_load_explicit(&log->view.start, memory_order_acquire);
-}
-
 int64_t log_segment_base(const struct log *log, int64_t offset)
 {
     uint32_t at = log->segment_count - 1;
@@ -738,19 +733,13 @@ int64_t log_newest_ms(struct log *log)
 {
     const struct view_list *list = view_list(&log->view);
     int64_t newest_ms = -1;
-    struct log_object last;
 
     for (uint32_t i = list == NULL ? 0 : list->count; i > 0 && newest_ms == -1;
          i--) {
         newest_ms = atomic_load_explicit(&list->segments[i - 1]->max_timestamp,
                                          memory_order_relaxed);
     }
-    if (newest_ms == -1 &&
-        log_find_object(log, log_tiered_end(log) - 1, &last) &&
-        last.oldest_at_ms >= 0) {
-        return last.newest_at_ms;
-    }
-    return newest_ms;
+    return log_tier_newest_ms(log, newest_ms);
 }
 
 /* After each change of the epochs. */
@@ -854,6 +843,11 @@ int32_t log_local_epoch_of(struct log *log, int64_t offset)
     epoch = epochs_of(&log->epochs, offset);
     must(pthread_mutex_unlock(&log->epochs_lock) == 0);
     return epoch;
+}
+
+int32_t log_epoch_of(struct log *log, int64_t offset)
+{
+    return log_tier_epoch_of(log, offset, log_local_epoch_of(log, offset));
 }
 
 static int32_t log_scan_epoch(void *arg, int64_t offset)

@@ -1,5 +1,13 @@
-/* log_batches.c - walks over verified batches, for an upload. */
+/* log_batches.c - the batches for an upload: their end, and a verified walk. */
 #include "storage/log/log_piece.h"
+
+#include "storage/log/log_txn.h"
+
+int64_t log_upload_end(const struct log *log)
+{
+    return log_segment_base(log,
+                            MIN(log_stable_end(log), log_flushed_end(log)));
+}
 
 static enum err log_batches_damaged(int64_t offset, struct why *why)
 {

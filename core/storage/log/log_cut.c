@@ -18,6 +18,7 @@
 #include "storage/producer/producer_files_core.h"
 #include "storage/log/retain_core.h"
 #include "storage/log/log_rebuild.h"
+#include "storage/log/log_tier.h"
 
 static void log_set_start(struct log *log, int64_t offset)
 {
@@ -607,8 +608,7 @@ int64_t log_retain(struct log *log, int64_t retention_wall_ms)
     if (log_retain_some(log, retention_wall_ms, !is_tiered, &next_ms, &why)) {
         trace(TRACE_WARN, "retention: %s", why.text);
     }
-    return is_tiered ? MIN(next_ms, log_retain_tiers(log, retention_wall_ms))
-                     : next_ms;
+    return next_ms;
 }
 
 void log_hold_expired(struct log *log, bool holds)

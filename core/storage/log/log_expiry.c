@@ -2,6 +2,7 @@
 #include "storage/log/log_expiry.h"
 
 #include "storage/log/log_private.h"
+#include "storage/log/log_tier.h"
 
 enum { EXPIRY_BATCHES_MAX = 100000 }; /* in the search for a marker */
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
+#include "storage/log/log_tier.h"
 
 enum { LOG_FIND_PAYLOAD_MAX = 256 << 20 };
 

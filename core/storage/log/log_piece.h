@@ -6,6 +6,7 @@
 #define LOG_LOG_PIECE_H
 
 #include "storage/log/log_private.h"
+#include "storage/log/log_tier.h"
 
 enum { LOG_WALK_SLICE_BYTES = 1 << 20 }; /* a job reads about this much */
 

@@ -18,7 +18,7 @@
  *   log_aborts.c   checks and rebuilds the indexes of aborts
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
- *   log_tier.c     the objects below the local start
+ *   log_tier.c     the two starts, and the objects between them
  *
  * Invariants (log_check()):
  * 1. start <= visible <= end <= next; flushed <= end.
@@ -30,7 +30,7 @@
 
 #include "storage/files/epochs_core.h"
 #include "storage/log/flush.h"
-#include "storage/log/log_tier.h"
+#include "storage/log/log.h"
 #include "storage/files/scan.h"
 
 static inline struct log_append *log_append_of(struct list *node)
@@ -502,6 +502,9 @@ void log_drop_unreachable(struct log *log);
 void log_drop_waiting(struct log *log);
 
 /* log_tier.c; any thread. */
+struct log_object;
+struct log_objects;
+struct log_tier_read;
 static inline struct log_tier *log_tier_of(const struct log *log)
 {
     return atomic_load_explicit(&log->tier, memory_order_acquire);
@@ -515,16 +518,14 @@ void log_each_object(const struct log *log, int64_t from, int64_t to,
                      void *arg);
 /* The tier's read(), for an offset of log_reads_store(). Sets `until`. */
 MUST_USE enum err log_read_store(struct log *log, struct log_tier_read *read);
-/* Corrects the local answer of log_epoch_end() by the objects. */
+/* These three correct a local answer by the objects. */
+int64_t log_tier_newest_ms(const struct log *log, int64_t newest_ms);
+int32_t log_tier_epoch_of(const struct log *log, int64_t offset, int32_t epoch);
 void log_tier_epoch_end(const struct log *log, int32_t leader_epoch,
                         int32_t *found_epoch, int64_t *end_offset);
 /* At most the segment's bytes above tiered_end; 0 only if it is empty. */
 uint64_t log_untiered_bytes(const struct log *log,
                             const struct segment *segment, int64_t tiered_end);
-
-/* log_tier_retain.c */
-/* Sets expired_end and local_expired_end. Returns as log_retain() does. */
-int64_t log_retain_tiers(struct log *log, int64_t wall_ms);
 
 /* log_compact.c */
 /* Whether segments may be replaced: none is taken out of the log meanwhile. */

@@ -17,6 +17,7 @@
 #include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
+#include "storage/log/log_tier.h"
 
 enum { LOG_SKIM_BYTES = 32768 }; /* a shorter range reads nothing ahead */
 

@@ -3,6 +3,7 @@
 
 #include "io/loop/volume.h"
 #include "storage/log/log_private.h"
+#include "storage/log/log_tier.h"
 
 /* A deletion takes several turns, and may wait for other replicas. */
 enum { LOG_SPACE_HURRY_MS = 60000 };

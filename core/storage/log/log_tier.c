@@ -1,14 +1,18 @@
-/* log_tier.c - answers questions about a tiered log from its objects. */
+/* log_tier.c - a log's two starts, and what its objects say about the rest. */
 #include "storage/log/log_tier.h"
 
 #include "storage/log/log_private.h"
-#include "storage/log/log_txn.h"
 
 enum { LOG_TIER_PAGE = 64 }; /* objects that one call lists */
 
 void log_set_tier(struct log *log, struct log_tier *tier)
 {
     atomic_store_explicit(&log->tier, tier, memory_order_release);
+}
+
+int64_t log_local_start(const struct log *log)
+{
+    return atomic_load_explicit(&log->view.start, memory_order_acquire);
 }
 
 int64_t log_history_start(const struct log *log)
@@ -109,9 +113,19 @@ bool log_is_loading(struct log *log, int64_t offset)
            log_read_store(log, &probe) == ERR_LOADING;
 }
 
-int32_t log_epoch_of(struct log *log, int64_t offset)
+int64_t log_tier_newest_ms(const struct log *log, int64_t newest_ms)
 {
-    int32_t epoch = log_local_epoch_of(log, offset);
+    struct log_object last;
+
+    return newest_ms == -1 &&
+                   log_find_object(log, log_tiered_end(log) - 1, &last) &&
+                   last.oldest_at_ms >= 0
+               ? last.newest_at_ms
+               : newest_ms;
+}
+
+int32_t log_tier_epoch_of(const struct log *log, int64_t offset, int32_t epoch)
+{
     struct log_object object;
 
     return offset < log_local_start(log) &&
@@ -152,12 +166,6 @@ void log_tier_epoch_end(const struct log *log, int32_t leader_epoch,
     } else if (*found_epoch >= 0 && start < end) {
         *found_epoch = below;
     }
-}
-
-int64_t log_upload_end(const struct log *log)
-{
-    return log_segment_base(log,
-                            MIN(log_stable_end(log), log_flushed_end(log)));
 }
 
 int64_t log_waiting_bytes(struct log *log)

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "storage/log/log_txn.h"
 #include "storage/log/retain_core.h"
+#include "storage/log/log_tier.h"
 
 enum { LOG_RETAIN_OBJECTS = 1024 }; /* that one round may find expired */
 
@@ -106,6 +107,9 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms)
     int64_t next_ms;
     uint32_t count;
 
+    if (log_tiered_end(log) < 0 || log->state != LOG_OPEN || log->broken) {
+        return INT64_MAX;
+    }
     if (log_repair_holds_segments(log) || log_start_is_held(log)) {
         return RETAIN_UNSAFE_MS;
     }
