@@ -14,8 +14,11 @@
 enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 600 };
 
 static const char *const bug_names[] = {
-    "none",      "mark",  "clock",   "defaults", "swap", "wal", "sync",
-    "tombstone", "place", "standby", "block",    "ack",  "open"};
+    "none",         "mark",          "clock",      "defaults", "swap",
+    "wal",          "sync",          "tombstone",  "place",    "standby",
+    "block",        "ack",           "open",       "unstable", "no_answer",
+    "no_fence",     "leader_checks", "lack_votes", "pending",  "straddle",
+    "short_leader", "forked_leader", "row_first",  "no_delay", "no_owner"};
 
 static const struct topic_intent topics[] = {
     {.name = "kept", .partitions = 2, .replicas = 3, .rolls_rarely = true},
@@ -28,6 +31,32 @@ static const struct topic_intent topics[] = {
      .retention_ms = 3600000,
      .has_append_time = true},
     {.name = "solo", .partitions = 2, .replicas = 1},
+};
+
+static const struct topic_intent tiered_topics[] = {
+    {.name = "cold",
+     .partitions = 1,
+     .replicas = 3,
+     .local_retention_ms = 4000},
+    {.name = "cooled",
+     .partitions = 1,
+     .replicas = 3,
+     .retention_ms = 15000,
+     .local_retention_ms = 1000},
+    {.name = "bulky",
+     .partitions = 1,
+     .replicas = 3,
+     .retention_bytes = 32768,
+     .local_retention_ms = 1},
+    {.name = "single",
+     .partitions = 1,
+     .replicas = 1,
+     .local_retention_ms = 1000},
+    {.name = "forced",
+     .partitions = 1,
+     .replicas = 2,
+     .local_retention_ms = 10000,
+     .is_forced = true},
 };
 
 struct world world;
@@ -110,7 +139,10 @@ void wrong(const char *format, ...)
 
 bool world_has_bug(const char *names)
 {
-    return strstr(names, run.bug) != NULL;
+    const char *found = strstr(names, run.bug);
+
+    return found != NULL && (found == names || found[-1] == ' ') &&
+           strcspn(found, " ") == strlen(run.bug);
 }
 
 static void create_topic(const struct topic_intent *topic)
@@ -128,6 +160,15 @@ static void create_topic(const struct topic_intent *topic)
     if (topic->retention_bytes > 0) {
         fprintf(out, " --config retention.bytes=%lld",
                 (long long)topic->retention_bytes);
+    }
+    if (topic->local_retention_ms > 0) {
+        fprintf(out,
+                " --config remote.storage.enable=true --config "
+                "local.retention.ms=%lld",
+                (long long)topic->local_retention_ms);
+    }
+    if (topic->is_forced) {
+        fputs(" --config min.insync.replicas=1", out);
     }
     if (topic->is_compacted) {
         fprintf(
@@ -153,34 +194,47 @@ static void create_topic(const struct topic_intent *topic)
         snprintf(p->folder, sizeof(p->folder), "/data/log/%s-%d", topic->name,
                  index);
         clients_start(p);
-        if (world.has_workers) {
+        if (partition_has_workers(p)) {
             workers_start(p);
         }
     }
+}
+
+static void create_topics(const struct topic_intent *list, size_t count,
+                          bool spares_disks)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].replicas == 3 || spares_disks) {
+            create_topic(&list[i]);
+        }
+    }
+    sleep_ms(WARM_UP_MS);
 }
 
 static void *world_main(void *arg)
 {
     static const int node_counts[] = {3, 3, 3, 4, 5};
     static const int write_pauses_ms[] = {100, 100, 300, 1500};
-    bool spares_disks = faults_choose(run.left_out);
+    bool spares_disks;
 
+    world.has_store = run.seed % 2 == 1;
+    spares_disks = faults_choose(run.left_out);
     world.node_count = ANY_OF(node_counts);
     world.write_pause_ms = ANY_OF(write_pauses_ms);
     world.holds_level = chance(20);
     world.has_workers = run.seed % 3 == 0;
     checks_open();
+    store_mount();
     nodes_start();
     sleep_ms(WARM_UP_MS);
-    for (size_t i = 0; i < ARRAY_COUNT(topics); i++) {
-        if (topics[i].replicas > 1 || spares_disks) {
-            create_topic(&topics[i]);
-        }
-    }
-    sleep_ms(WARM_UP_MS);
+    create_topics(topics, world.has_store ? 1 : ARRAY_COUNT(topics),
+                  spares_disks);
     if (world.holds_level) {
         faults_run_upgrade();
         check_cluster();
+    }
+    if (world.has_store) {
+        create_topics(tiered_topics, ARRAY_COUNT(tiered_topics), spares_disks);
     }
     for (int round = 0; round < ROUNDS; round++) {
         faults_run_round();

@@ -6,7 +6,8 @@
 --
 -- BUGS is a Lua file that returns rows. A row has the names of its bugs, a file, a text
 -- that occurs once in it, and the replacement. There, & is that text, and BUG is true
--- while one of these bugs is planted.
+-- while one of these bugs is planted. A row without names adapts the program to the world,
+-- and may call world_observe().
 local changes = dofile(arg[1])
 
 local file = arg[2]
@@ -29,4 +30,5 @@ for _, change in ipairs(changes) do
     source = source:sub(1, first - 1) .. replacement .. source:sub(last + 1)
   end
 end
-io.write(('_Bool world_has_bug(const char *names);\n#line 1 "core/%s"\n'):format(file), source)
+io.write("_Bool world_has_bug(const char *names);\nvoid world_observe(const void *state);\n")
+io.write(('#line 1 "core/%s"\n'):format(file), source)

@@ -51,10 +51,13 @@ void check_committed(struct partition *p, struct found found)
     struct sent *record = &p->records[found.id];
 
     must(found.id >= 0 && found.id < p->record_count);
-    if (record->offset == found.offset) {
+    /* After a forced election, only the store counts. A batch that is sent
+     * again may then be stored twice. */
+    if (record->offset == found.offset ||
+        (p->topic->is_forced && found.offset >= p->tiered_end)) {
         return;
     }
-    if (record->offset >= 0) {
+    if (record->offset >= 0 && !p->topic->is_forced) {
         wrong("%s: record %d is at the offsets %lld and %lld", p->name,
               found.id, (long long)record->offset, (long long)found.offset);
     }
@@ -64,7 +67,7 @@ void check_committed(struct partition *p, struct found found)
                   (long long)found.offset, id, found.id);
         }
     }
-    record->offset = found.offset;
+    record->offset = record->offset < 0 ? found.offset : record->offset;
 }
 
 void check_complete(const struct partition *p, int64_t from,
@@ -93,6 +96,7 @@ static void removal_begin(struct machine *machine, const char *path)
 {
     const struct node *node = &world.nodes[machine->id];
 
+    objects_check_removal(machine, path);
     each_partition(p)
     {
         size_t length = strlen(p->folder);
@@ -184,7 +188,7 @@ static void removal_end(struct machine *machine)
     for (int i = 0; i < removal.records.count; i++) {
         struct found found = removal.records.items[i];
 
-        if (!is_needed(p, found.id) ||
+        if (!is_needed(p, found.id) || found.offset < p->tiered_end ||
             p->records[found.id].offset != found.offset) {
             continue;
         }
@@ -197,6 +201,7 @@ static void removal_end(struct machine *machine)
     }
     arena_reset(&removal.arena);
     removal = (struct removal){0};
+    objects_end_removal();
 }
 
 void checks_open(void)
@@ -252,7 +257,8 @@ static bool wastes_space(const struct node *node, const struct partition *p,
         return false;
     }
     last = third.items[third.count - 1];
-    return last.offset < p->trim_done || is_expired(p, &p->records[last.id]);
+    return last.offset < MAX(p->trim_done, p->local_start) ||
+           is_expired(p, &p->records[last.id]);
 }
 
 static void check_replica(const struct node *node, const struct partition *p)
@@ -268,7 +274,7 @@ static void check_replica(const struct node *node, const struct partition *p)
     }
     list = records_on_disk(node, p, &arena);
     list.end = INT64_MAX;
-    check_complete(p, 0, &list, node->id);
+    check_complete(p, p->local_start, &list, node->id);
     check_deleted_keys(p, &list, node->id, &arena);
     while (wastes_space(node, p, &arena)) {
         /* Retention distrusts a clock that was corrected forwards. */
@@ -362,10 +368,12 @@ void check_cluster(void)
 
     each_partition(p)
     {
-        counts[p - world.partitions] = world.has_workers ? p->record_count : 0;
+        counts[p - world.partitions] =
+            partition_has_workers(p) ? p->record_count : 0;
     }
     await_health(end_ms);
     await_writes(end_ms);
+    objects_await_work(now_ms() + HEAL_MS);
     each_partition(p)
     {
         int64_t start = client_start_offset(p);
@@ -392,6 +400,9 @@ void check_cluster(void)
     each_partition(p)
     {
         await_workers(p, counts[p - world.partitions]);
+        if (partition_is_tiered(p)) {
+            client_read_all(p, now_ms() + HEAL_MS);
+        }
     }
     each_node(node)
     {

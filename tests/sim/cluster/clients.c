@@ -259,15 +259,26 @@ static int64_t consumer_fetch(struct client *client, struct partition *p,
     const struct fetch_response_partition *answer;
     struct found_list list = {.end = position};
     int64_t asked_ms = now_ms();
+    int64_t tiered_end = p->tiered_end;
 
     fetch_request_init(&request);
     request.topics = &topic;
     request.topics_count = 1;
+    if (position < tiered_end && chance(80)) {
+        request.min_bytes = 1;
+        request.max_wait_ms = READ_PAUSE_MS;
+    }
     if (!ASK(client, fetch, API_FETCH, 6, &request, &response) ||
         asked_ms < p->unverified_until_ms) {
         return position;
     }
     answer = response.responses[0].partitions;
+    if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE &&
+        position >= MAX(p->log_start, p->trim_asked) &&
+        position < MIN(tiered_end, p->tiered_end)) {
+        wrong("%s: broker %d says that the stored offset %lld is out of range",
+              p->name, client->broker, (long long)position);
+    }
     if (answer->error_code != ERR_NONE) {
         client_disconnect(client);
         return answer->error_code == ERR_OFFSET_OUT_OF_RANGE ? -1 : position;
@@ -333,6 +344,23 @@ int64_t client_start_offset(const struct partition *p)
 
     client_disconnect(&admin);
     return start;
+}
+
+void client_read_all(struct partition *p, int64_t end_ms)
+{
+    int64_t end = p->acknowledged_end;
+
+    for (int64_t position = -1; position < end; sleep_ms(10)) {
+        if (now_ms() > end_ms) {
+            wrong("%s: a reader stays at offset %lld", p->name,
+                  (long long)position);
+        }
+        if (client_find_leader(&admin, p)) {
+            position = position < 0 ? consumer_find_start(&admin, p)
+                                    : consumer_fetch(&admin, p, position);
+        }
+    }
+    client_disconnect(&admin);
 }
 
 void client_trim(struct partition *p, int64_t offset)

@@ -9,7 +9,13 @@
 #include <signal.h>
 #include <stdlib.h>
 
-enum { ROUND_FAULTS = 25, PAUSE_MS = 2500, DOWN_MS = 8000, KINDS_PERCENT = 30 };
+enum {
+    ROUND_FAULTS = 25,
+    PAUSE_MS = 2500,
+    DOWN_MS = 8000,
+    KINDS_PERCENT = 30,
+    FORCE_TRIES = 20
+};
 
 static struct node *suspect;
 static struct partition *target; /* of most harm to files */
@@ -203,6 +209,86 @@ static void swap_volumes(struct node *one)
         sleep_ms(random_below(PAUSE_MS));
         exchange_volumes(one, other);
     }
+}
+
+/* ---- tiered storage ---- */
+
+static void set_stores(enum store_fault fault)
+{
+    each_node(node)
+    {
+        store_set_fault(node, fault);
+    }
+}
+
+static void harm_store(struct node *node)
+{
+    enum store_fault fault = (enum store_fault)random_below(STORE_SLOW + 1);
+
+    set_stores(chance(50) ? fault : STORE_WELL);
+    store_set_fault(node, fault);
+}
+
+static void claim_store(struct node *any)
+{
+    store_set_claimed(store_claimed_ms() == INT64_MAX);
+}
+
+static void switch_tiering(struct node *node)
+{
+    const struct partition *p = chance(50) ? target : any_partition();
+
+    if (partition_is_tiered(p) && !p->topic->is_forced) {
+        node_command(
+            node,
+            "topic alter %s --config remote.storage.enable=%s --config "
+            "remote.log.delete.on.disable=true --yes --server 127.0.0.%d:%d",
+            p->topic->name, p->is_switched_off ? "true" : "false", node->id,
+            KAFKA_PORT);
+    }
+}
+
+/* The leader writes alone for so long. Then the other replica is elected. */
+static bool force_other(const struct partition *p, struct node *leader,
+                        struct node *other, int alone_ms)
+{
+    say("FAULT: broker %d will be forced to lead %s", other->id, p->name);
+    node_stop(other, SIGTERM, DAY_MS);
+    sleep_ms(alone_ms);
+    node_stop(leader, SIGKILL, DAY_MS);
+    other->down_until_ms = 0;
+    for (int i = 0; i < FORCE_TRIES && p->leader != other->id; i++) {
+        sleep_ms(1000);
+        if (p->leader < 0 && other->program.process != NULL) {
+            node_command(
+                other,
+                "cluster elect %s --partition 0 --broker %d --yes --data /data",
+                p->topic->name, other->id);
+        }
+    }
+    return p->leader == other->id;
+}
+
+/* The new leader is short. Or the store is away, and the first leader is
+ * elected again later, with a longer log that differs from the store. */
+static void force_election(struct node *any)
+{
+    const struct partition *p = &world.partitions[world.partition_count - 1];
+    struct node *first = &world.nodes[MAX(p->leader, 0)];
+    unsigned others = client_replicas(p) & ~(1u << first->id);
+    struct node *second = &world.nodes[__builtin_ffs((int)others >> 1)];
+    bool forks = chance(50);
+
+    if (!p->topic->is_forced || first->id == 0 ||
+        __builtin_popcount(others) != 1 || chance(60)) {
+        return;
+    }
+    set_stores(forks ? STORE_AWAY : STORE_WELL);
+    if (force_other(p, first, second, (1 + forks) * DOWN_MS) && forks) {
+        set_stores(STORE_WELL);
+        (void)force_other(p, second, first, DOWN_MS);
+    }
+    first->down_until_ms = second->down_until_ms = 0;
 }
 
 /* ---- the suspect ---- */
@@ -418,8 +504,24 @@ static const struct kind {
     {"disk", lose_disk, HARM_DISK},
 };
 
-static const struct kind *chosen[ARRAY_COUNT(kinds)];
+static const struct kind store_kinds[] = {
+    {"store", harm_store, HARM_NONE},
+    {"claim", claim_store, HARM_NONE},
+    {"switch", switch_tiering, HARM_NONE},
+    {"force", force_election, HARM_NONE},
+};
+
+static const struct kind *chosen[ARRAY_COUNT(kinds) + ARRAY_COUNT(store_kinds)];
 static int chosen_count;
+
+static void faults_offer(const struct kind *kind, int percent,
+                         const char *left_out)
+{
+    if (chance(percent) && !strstr(left_out, kind->name)) {
+        say("this seed has the fault %s", kind->name);
+        chosen[chosen_count++] = kind;
+    }
+}
 
 bool faults_choose(const char *left_out)
 {
@@ -427,12 +529,14 @@ bool faults_choose(const char *left_out)
 
     while (chosen_count == 0) {
         for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
-            if (chance(KINDS_PERCENT) && !strstr(left_out, kinds[i].name)) {
-                say("this seed has the fault %s", kinds[i].name);
-                chosen[chosen_count++] = &kinds[i];
-                spares_disks &= kinds[i].harm != HARM_DISK;
-            }
+            faults_offer(&kinds[i], KINDS_PERCENT, left_out);
         }
+    }
+    for (size_t i = 0; world.has_store && i < ARRAY_COUNT(store_kinds); i++) {
+        faults_offer(&store_kinds[i], 2 * KINDS_PERCENT, left_out);
+    }
+    for (int i = 0; i < chosen_count; i++) {
+        spares_disks &= chosen[i]->harm != HARM_DISK;
     }
     return spares_disks;
 }
@@ -442,6 +546,8 @@ static void faults_end(void)
     say("FAULT: all faults end");
     mend_links();
     free_disks();
+    set_stores(STORE_WELL);
+    store_set_claimed(false);
     each_node(node)
     {
         struct machine *machine = node->program.machine;
@@ -463,7 +569,7 @@ static void faults_aim(void)
     do {
         suspect = any_node();
         target = any_partition();
-    } while (target->topic->replicas == 1 ||
+    } while (target->topic->replicas < 3 ||
              !disk_exists(node_disk(suspect), target->folder));
 }
 

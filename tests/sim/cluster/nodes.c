@@ -36,9 +36,11 @@ static void node_write_config(const struct node *node)
         "storage = { retention_check = '1s' }\n"
         "defaults = { config = { ['retention.ms'] = '30d' } }\n"
         "cluster.max_feature_level = %d\n"
+        "tier = %s and { folder = '" STORE "', keep_deleted = '%dms' } or nil\n"
         "%s\n",
         node->id, world.node_count, KAFKA_PORT,
         chance(70) ? 1 : 2 + random_below(2), world.holds_level ? 8 : 0,
+        world.has_store ? "true" : "false", KEEP_DELETED_MS,
         node->wrong_setting == NULL ? "" : node->wrong_setting);
     enum err err =
         disk_replace(node_disk(node), "/config.lua", text, strlen(text), NULL);

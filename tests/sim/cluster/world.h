@@ -10,12 +10,15 @@
 #include <string.h>
 
 #define DAY_MS INT64_C(86400000)
+#define STORE  "/tier"
 
 enum {
     PARTITIONS_MAX = 32,
     KAFKA_PORT = 9092,
     SEGMENT_MS = 3000,
     TOMBSTONE_MS = 2000, /* delete.retention.ms */
+    KEEP_DELETED_MS = 2000,
+    UNFINISHED_MS = 15000, /* the same for unfinished uploads; see bugs.lua */
 };
 
 /* A topic as its owner means it, whatever a broker believes. */
@@ -23,8 +26,10 @@ struct topic_intent {
     const char *name;
     int partitions;
     int replicas;
-    int64_t retention_ms;    /* 0: the default, which outlasts the run */
-    int64_t retention_bytes; /* 0: no limit */
+    int64_t retention_ms;       /* 0: the default, which outlasts the run */
+    int64_t retention_bytes;    /* 0: no limit */
+    int64_t local_retention_ms; /* 0: it is not tiered */
+    bool is_forced; /* elections give up all records that the store lacks */
     bool is_compacted;
     bool has_append_time;
     bool rolls_rarely; /* in some seeds it keeps one segment */
@@ -55,6 +60,12 @@ struct partition {
     int64_t trim_asked;
     int64_t trim_done;
     int64_t unverified_until_ms; /* a broker may send a flipped bit unseen */
+    /* As of the newest metadata that any broker has applied: */
+    int leader;
+    int64_t log_start; /* these three are 0 unless it is tiered */
+    int64_t local_start;
+    int64_t tiered_end;
+    bool is_switched_off;
 };
 
 /* A record in a file or in an answer. */
@@ -85,6 +96,7 @@ struct world {
     int write_pause_ms; /* of each producer */
     int fault_count;
     bool has_workers;
+    bool has_store;
     bool holds_level;    /* brokers start at the previous feature level */
     bool had_slow_clock; /* by more than an hour */
     bool has_damage;     /* a fault has harmed a file, or a write has failed */
@@ -115,6 +127,16 @@ static inline struct disk *node_disk(const struct node *node)
     return simdisk_disk(node->program.machine->disk);
 }
 
+static inline bool partition_is_tiered(const struct partition *p)
+{
+    return p->topic->local_retention_ms > 0;
+}
+
+static inline bool partition_has_workers(const struct partition *p)
+{
+    return world.has_workers && !partition_is_tiered(p);
+}
+
 /* cluster_world.c */
 void say(const char *format, ...) PRINTF_LIKE(1, 2); /* adds to the trace */
 _Noreturn void wrong(const char *format, ...) PRINTF_LIKE(1, 2);
@@ -134,6 +156,8 @@ void clients_start(struct partition *p);
 /* A bit for each broker that has a replica; 0 if nobody answers. */
 unsigned client_replicas(const struct partition *p);
 int64_t client_start_offset(const struct partition *p); /* -1: no answer */
+/* Reads from the start up to the acknowledged records. */
+void client_read_all(struct partition *p, int64_t end_ms);
 void client_trim(struct partition *p, int64_t offset);
 void client_elect(const struct partition *p);
 void client_move(const struct partition *p, int32_t *replicas);
@@ -176,6 +200,27 @@ void check_complete(const struct partition *p, int64_t from,
                     const struct found_list *list, int broker);
 /* Waits until the cluster is healthy, then checks all replicas. */
 void check_cluster(void);
+
+/* store.c */
+enum store_fault {
+    STORE_WELL,
+    STORE_AWAY, /* an empty folder takes its place */
+    STORE_FAILING,
+    STORE_SLOW,
+};
+void store_mount(void);
+struct disk *store_disk(void);
+void store_set_fault(const struct node *node, enum store_fault fault);
+/* Another cluster takes the store over, or gives it back. */
+void store_set_claimed(bool is_claimed);
+int64_t store_claimed_ms(void); /* since when; INT64_MAX: it is not */
+
+/* objects.c */
+void world_observe(const void *state);
+void objects_check_removal(const struct machine *machine, const char *path);
+void objects_end_removal(void);
+/* Waits until uploads and deletions have caught up. */
+void objects_await_work(int64_t end_ms);
 
 /* faults.c */
 /* Chooses the kinds of this seed. False: they can destroy a whole disk. */

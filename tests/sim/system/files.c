@@ -1,4 +1,4 @@
-/* files.c - the calls for files and folders, on the machine's simdisk.
+/* files.c - the calls for files and folders, on simdisks.
  *
  * Syncs take time. Other changes sometimes let other threads run first, so a
  * kill or a power cut can come between any two of them. */
@@ -20,6 +20,7 @@ enum { BLOCK_BYTES = 4096, YIELD_ONCE_IN = 8, COLD_ONCE_IN = 16 };
 struct open_file {
     struct descriptor descriptor;
     struct file *file; /* NULL: it is a folder */
+    struct simdisk *disk;
     char *path;
     struct list duplicates; /* a ring of those that share the file */
 };
@@ -52,18 +53,17 @@ static struct open_file *files_find(int fd)
     return (struct open_file *)descriptor;
 }
 
-static struct disk *files_disk(void)
+static struct simdisk *files_reach(const char *path)
 {
-    return simdisk_disk(current->machine->disk);
+    return sys.reach(current->machine, path);
 }
 
-static void files_begin_change(void)
+static void files_begin_change(struct simdisk *disk)
 {
     if (random_below(YIELD_ONCE_IN) == 0) {
         thread_sleep_us(0);
     }
-    simdisk_wall_ms(current->machine->disk,
-                    true_wall_ms() + current->machine->skew_ms);
+    simdisk_wall_ms(disk, true_wall_ms() + current->machine->skew_ms);
 }
 
 static int files_result(enum err err)
@@ -82,9 +82,9 @@ static int files_result(enum err err)
     }
 }
 
-static void files_begin_removal(const char *path)
+static void files_begin_removal(struct simdisk *disk, const char *path)
 {
-    files_begin_change();
+    files_begin_change(disk);
     sys.before_removal(current->machine, path);
 }
 
@@ -94,13 +94,22 @@ static int files_end_removal(enum err err)
     return files_result(err);
 }
 
-static int files_stat(const char *path, struct stat *out)
+static int files_stat_on(struct simdisk *disk, const char *path,
+                         struct stat *out)
 {
-    if (simdisk_stat(current->machine->disk, path, out)) {
+    if (disk == NULL) {
+        return failure(EIO);
+    }
+    if (simdisk_stat(disk, path, out)) {
         return 0;
     }
     *out = (struct stat){.st_mode = S_IFSOCK | 0600};
     return socket_is_bound(path) ? 0 : failure(ENOENT);
+}
+
+static int files_stat(const char *path, struct stat *out)
+{
+    return files_stat_on(files_reach(path), path, out);
 }
 REPLACE(stat, files_stat);
 REPLACE(stat64, files_stat);
@@ -112,7 +121,7 @@ static int files_fstat(int fd, struct stat *out)
     if (descriptor_find(fd, &file_ops) == NULL) {
         *out = (struct stat){.st_mode = S_IFIFO};
     } else if (files_find(fd)->file == NULL) {
-        return files_stat(files_find(fd)->path, out);
+        return files_stat_on(files_find(fd)->disk, files_find(fd)->path, out);
     } else {
         simdisk_stat_file(files_find(fd)->file, out);
     }
@@ -145,7 +154,7 @@ static char *files_realpath(const char *path, char *out)
 REPLACE(realpath, files_realpath);
 REPLACE(__realpath_chk, files_realpath);
 
-static int files_open(const char *path, int flags)
+static int files_open_on(struct simdisk *disk, const char *path, int flags)
 {
     enum file_mode mode = (flags & O_EXCL)                  ? FILE_CREATE
                           : (flags & O_ACCMODE) == O_RDONLY ? FILE_READ
@@ -156,26 +165,51 @@ static int files_open(const char *path, int flags)
     int fd;
 
     must((flags & (O_TRUNC | O_APPEND)) == 0);
-    if (flags & O_CREAT) {
-        files_begin_change();
+    if (disk == NULL) {
+        return failure(EIO);
     }
-    if ((files_stat(path, &info) != 0 && (flags & O_CREAT) == 0) ||
+    if (flags & O_CREAT) {
+        files_begin_change(disk);
+    }
+    if ((files_stat_on(disk, path, &info) != 0 && (flags & O_CREAT) == 0) ||
         (!S_ISDIR(info.st_mode) &&
-         files_result(file_open(files_disk(), path, mode, &file, NULL)))) {
+         files_result(
+             file_open(simdisk_disk(disk), path, mode, &file, NULL)))) {
         return -1;
     }
     open = MEM_NEW(struct open_file);
     open->file = file;
+    open->disk = disk;
     list_init(&open->duplicates);
     open->path = mem_dupz(path);
     fd = descriptor_add(&open->descriptor, &file_ops, false);
     open->descriptor.is_read_only = mode == FILE_READ;
     return fd;
 }
+
+static int files_open(const char *path, int flags)
+{
+    return files_open_on(files_reach(path), path, flags);
+}
 REPLACE(open, files_open);
 REPLACE(open64, files_open);
 REPLACE(__open_2, files_open);
 REPLACE(__open64_2, files_open);
+
+static int files_open_memory(void)
+{
+    static struct simdisk *memory;
+    static int count;
+    char path[16];
+    int fd;
+
+    memory = memory == NULL ? simdisk_open() : memory;
+    snprintf(path, sizeof(path), "/%d", count++);
+    fd = files_open_on(memory, path, O_RDWR | O_CREAT | O_EXCL);
+    must(!disk_remove(simdisk_disk(memory), path, NULL));
+    return fd;
+}
+REPLACE(memfd_create, files_open_memory);
 
 int files_duplicate(int fd)
 {
@@ -183,6 +217,7 @@ int files_duplicate(int fd)
     struct open_file *open = MEM_NEW(struct open_file);
 
     open->file = old->file;
+    open->disk = old->disk;
     open->path = mem_dupz(old->path);
     list_push(&old->duplicates, &open->duplicates);
     return descriptor_add(&open->descriptor, &file_ops, false);
@@ -237,7 +272,7 @@ static ssize_t files_pwritev(int fd, const struct iovec *parts, int count,
     for (int i = 0; i < count; i++) {
         total += (ssize_t)parts[i].iov_len;
     }
-    files_begin_change();
+    files_begin_change(files_find(fd)->disk);
     return files_result(
                file_write(files_find(fd)->file, position, parts, count, NULL))
                ? -1
@@ -269,7 +304,7 @@ static int files_sync(int fd)
     }
     open = files_find(fd);
     if (open->file == NULL) {
-        err = disk_sync_folder(files_disk(), open->path, NULL);
+        err = disk_sync_folder(simdisk_disk(open->disk), open->path, NULL);
         err = err == ERR_NOT_FOUND ? ERR_NONE : err; /* removed meanwhile */
     } else if (machine->failing_sync != NULL &&
                names_ends_with(open->path, machine->failing_sync)) {
@@ -286,7 +321,7 @@ REPLACE(fdatasync, files_sync);
 
 static int files_truncate(int fd, uint64_t bytes)
 {
-    files_begin_removal(files_find(fd)->path);
+    files_begin_removal(files_find(fd)->disk, files_find(fd)->path);
     return files_end_removal(file_truncate(files_find(fd)->file, bytes, NULL));
 }
 REPLACE(ftruncate, files_truncate);
@@ -294,37 +329,58 @@ REPLACE(ftruncate64, files_truncate);
 
 static int files_unlink(const char *path)
 {
-    files_begin_removal(path);
-    return files_end_removal(disk_remove(files_disk(), path, NULL));
+    struct simdisk *disk = files_reach(path);
+
+    if (disk == NULL) {
+        return failure(EIO);
+    }
+    files_begin_removal(disk, path);
+    return files_end_removal(disk_remove(simdisk_disk(disk), path, NULL));
 }
 REPLACE(unlink, files_unlink);
 
 static int files_rename(const char *from, const char *to)
 {
-    files_begin_removal(from);
+    struct simdisk *disk = files_reach(to);
+
+    if (disk == NULL) {
+        return failure(EIO);
+    }
+    files_begin_removal(disk, from);
     sys.before_removal(current->machine, to);
-    return files_end_removal(disk_rename(files_disk(), from, to, NULL));
+    return files_end_removal(disk_rename(simdisk_disk(disk), from, to, NULL));
 }
 REPLACE(rename, files_rename);
 
 static int files_mkdir(const char *path)
 {
-    files_begin_change();
+    struct simdisk *disk = files_reach(path);
+
+    if (disk == NULL) {
+        return failure(EIO);
+    }
+    files_begin_change(disk);
     return files_result(
-        files_disk()->ops->make_folder(files_disk(), path, NULL));
+        simdisk_disk(disk)->ops->make_folder(simdisk_disk(disk), path, NULL));
 }
 REPLACE(mkdir, files_mkdir);
 
 static int files_rmdir(const char *path)
 {
-    files_begin_change();
-    return files_result(disk_remove_folder(files_disk(), path, NULL));
+    struct simdisk *disk = files_reach(path);
+
+    if (disk == NULL) {
+        return failure(EIO);
+    }
+    files_begin_change(disk);
+    return files_result(disk_remove_folder(simdisk_disk(disk), path, NULL));
 }
 REPLACE(rmdir, files_rmdir);
 
 static int files_statvfs(const char *path, struct statvfs *out)
 {
-    uint64_t free_bytes = disk_free_bytes(files_disk(), path);
+    uint64_t free_bytes =
+        disk_free_bytes(simdisk_disk(current->machine->disk), path);
 
     *out = (struct statvfs){.f_frsize = BLOCK_BYTES,
                             .f_blocks = VOLUME_BYTES / BLOCK_BYTES,
@@ -346,10 +402,12 @@ static void listing_add(void *arg, const char *name, bool is_folder)
 
 static struct listing *listing_open(const char *path)
 {
+    struct simdisk *disk = files_reach(path);
     struct listing listing = {0};
 
-    return files_result(
-               disk_list(files_disk(), path, listing_add, &listing, NULL))
+    return files_result(disk == NULL ? ERR_DISK
+                                     : disk_list(simdisk_disk(disk), path,
+                                                 listing_add, &listing, NULL))
                ? NULL
                : (void *)mem_dup(&listing, sizeof(listing));
 }

@@ -131,7 +131,6 @@ REPLACE(fork, machine_lacks);
 REPLACE(getifaddrs, machine_lacks);
 REPLACE(kill, machine_lacks);
 REPLACE(link, machine_lacks);
-REPLACE(memfd_create, machine_lacks);
 REPLACE(posix_spawn, machine_lacks);
 REPLACE(posix_spawnp, machine_lacks);
 REPLACE(readlink, machine_lacks);

@@ -40,6 +40,9 @@ struct system {
     /* Called before and after a process cuts, removes or replaces a path. */
     void (*before_removal)(struct machine *machine, const char *path);
     void (*after_removal)(struct machine *machine);
+    /* Called first in each call with a path. Gives the disk that has it, and
+     * may wait. NULL: the call fails. */
+    struct simdisk *(*reach)(struct machine *machine, const char *path);
     void (*aborted)(struct program *program); /* must not return */
 };
 
