@@ -196,13 +196,14 @@ class Service:
     """A server on a free port of 127.0.0.1, until close() or the end of `with`.
 
     pem: a file with a certificate and its key, as keys.certificate() writes
-    it; the server then uses TLS.
+    it; the server then uses TLS. host: for brokers in the test's own network
+    namespaces.
 
     counts   a Counter of each method and error code, and of "requests",
              "connections", "bytes_in" and "bytes_out"
     delay    seconds before each answer"""
 
-    def __init__(self, pem=None):
+    def __init__(self, pem=None, host="127.0.0.1"):
         self.pem = pem
         self.counts = collections.Counter()
         self.delay = 0
@@ -210,7 +211,7 @@ class Service:
         self.faults = []
         self.changed = threading.Condition()
         self.scratch = tempfile.TemporaryDirectory()
-        self.server = Server(("127.0.0.1", 0), Handler)
+        self.server = Server((host, 0), Handler)
         self.server.mock = self
         if pem:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -218,7 +219,7 @@ class Service:
             self.server.socket = context.wrap_socket(
                 self.server.socket, server_side=True,
                 do_handshake_on_connect=False)
-        self.origin = (f"http{'s' if pem else ''}://127.0.0.1:"
+        self.origin = (f"http{'s' if pem else ''}://{host}:"
                        f"{self.server.server_port}")
         threading.Thread(target=self.server.serve_forever, args=[0.02],
                          daemon=True).start()
@@ -337,12 +338,12 @@ class S3Mock(Service):
     access_key = "MOCKACCESSKEY"
     secret_key = "mock/secret+key"
 
-    def __init__(self, folder=None, pem=None):
+    def __init__(self, folder=None, pem=None, host="127.0.0.1"):
         self.objects = FolderObjects(folder) if folder else MemoryObjects()
         self.keys = {self.access_key: Key(self.secret_key)}
         self.skew = 0
         self.is_google = False
-        super().__init__(pem)
+        super().__init__(pem, host)
 
     def settings(self, prefix=""):
         """For --set: {"tier.url": ..., "tier.region": ..., ...}."""

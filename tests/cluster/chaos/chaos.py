@@ -21,6 +21,7 @@ import chaos_report
 import chaos_schemas
 import chaos_security
 import chaos_sum
+import chaos_tier
 import chaos_topics
 import chaos_views
 import eras
@@ -37,8 +38,8 @@ from chaos_progress import Progress, writable_now
 from chaos_queues import DelayedGroup, RawMember
 from chaos_standby import Standby
 from chaos_topics import (ALL_PARTITIONS, BALANCES, CARTS, GROUP, GROUP_TOPIC,
-                          PRODUCED, QUEUED, REMINDERS, SOURCE, STATE, TOPICS,
-                          VIEW_PARTITIONS, topic_of)
+                          PRODUCED, QUEUED, REMINDERS, SOURCE, STATE,
+                          TIERED_PARTITIONS, TOPICS, VIEW_PARTITIONS, topic_of)
 from cluster import Cluster, until
 from suite import REAL_PLUGIN_TIME
 
@@ -68,8 +69,8 @@ def fail_with(name, problems):
 class Run:
     """The life of one cluster."""
 
-    def __init__(self, cluster, standby, seed):
-        self.cluster, self.seed = cluster, seed
+    def __init__(self, cluster, standby, store, seed):
+        self.cluster, self.store, self.seed = cluster, store, seed
         self.standby = Standby(cluster, standby, has_login=seed % 4 in (0, 3))
         self.began = time.monotonic()
         self.chance = random.Random(seed)
@@ -78,7 +79,9 @@ class Run:
         self.deliveries = {topic: [] for topic in QUEUED}
         self.witness = Witness(cluster)
         self.backups = Backups(cluster, seed)
-        self.faults = Faults(cluster, self.chance, self.witness, self.standby)
+        self.faults = Faults(cluster, self.chance, self.witness, self.standby,
+                             store)
+        self.rereader = chaos_tier.Rereader(cluster, self.witness, self.chance)
         self.changer = chaos_order.Changer(self.faults, self.backups.home)
         self.packers = None
         self.memory = []  # of broker 1, after each round that it ran through
@@ -90,7 +93,7 @@ class Run:
         self.backups.kill()
         self.changer.kill()
         for worker in (*self.witness.fetchers, *self.producers,
-                       *self.registrars, *self.members):
+                       *self.registrars, *self.members, self.rereader):
             worker.ended.set()
         for producer in self.producers:
             producer.client.kill()
@@ -111,7 +114,8 @@ class Run:
                 f"the broker in {node.folder} has ended with status "
                 f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
-                       *self.registrars, *self.members, self.changer):
+                       *self.registrars, *self.members, self.changer,
+                       self.rereader):
             if worker.error:
                 raise worker.error
         for worker in self.faults.workers:
@@ -141,6 +145,7 @@ class Run:
         return until(what, look, seconds)
 
     def start(self):
+        self.cluster.configure(self.store.config() + chaos_topics.config())
         chaos_topics.write_plugins(self.cluster.plugins)
         for node in self.cluster:
             chaos_security.add_listener(node)
@@ -532,6 +537,9 @@ class Run:
 
     def finish(self):
         """The records that the reader saw are still there, on all copies."""
+        ends = {p: self.end_offset(p) for p in TIERED_PARTITIONS}
+        self.wait("the tiered records have left the disks",
+                  lambda: chaos_tier.is_offloaded(self.cluster, ends))
         self.check_last_backup()
         for partition in ALL_PARTITIONS:
             topic = topic_of(partition)
@@ -541,7 +549,7 @@ class Run:
             self.fail_for(reader_check.check_kept(
                 self.witness.seen[partition], start,
                 self.read_again(partition, start)))
-            if not topic.is_trimmed:
+            if not topic.is_trimmed and partition not in TIERED_PARTITIONS:
                 self.wait(f"the copies of {partition} are equal",
                           lambda p=partition: self.are_copies_equal(p))
         for partition in chaos_topics.grown_partitions(self.cluster):
@@ -571,6 +579,8 @@ class Run:
         self.say(f"{self.backups.restores} of {self.backups.runs} backups "
                  "finished, and were restored")
         self.say(self.group.summary())
+        self.say(f"{self.store.summary()}; tiered partitions were read again "
+                 f"{self.rereader.passes} times")
         self.say(f"{self.changer.summary()}; the group {chaos_order.GROUP} "
                  f"processed {len(self.packers.values())} records")
         for topic, deliveries in self.deliveries.items():
@@ -613,11 +623,12 @@ def run_cluster(seed, end):
     """Even seeds have three brokers, and odd seeds five. Brokers have racks
     unless 3 divides the seed. The mirror logs in if seed % 4 is 0 or 3."""
     middle = (time.monotonic() + end) / 2
-    with PoweredCluster(5 if seed % 2 else 3, chaos_topics.config(),
-                        network.cuttable, **REAL_PLUGIN_TIME,
+    with PoweredCluster(5 if seed % 2 else 3, "", network.cuttable,
+                        **REAL_PLUGIN_TIME,
                         **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
             Cluster(3, **{"limits.loops": 1}) as standby, \
-            contextlib.closing(Run(cluster, standby, seed)) as run:
+            chaos_tier.Store(cluster) as store, \
+            contextlib.closing(Run(cluster, standby, store, seed)) as run:
         for node in cluster if seed % 3 else ():
             node.settings["node.rack"] = f"r{node.id}"
         try:

@@ -27,6 +27,7 @@ SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
 WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of workers
 STANDBY_INTERVALS = (1, 3, 6, 10)  # and of the standby
+STORE_INTERVALS = (1, 3, 6, 10)  # and of the store
 SICK_SCALE = 5  # a broker needs some time to notice its sick disk
 CRAWL_MS = (100, 250, 500, 1000, 1500)  # for a sync
 SECTOR = 4096
@@ -76,9 +77,9 @@ class Faults:
     """Only a power cut of all brokers restarts broker 1, so that its memory can
     be watched in the rounds without such cuts."""
 
-    def __init__(self, cluster, chance, witness, standby):
+    def __init__(self, cluster, chance, witness, standby, store):
         self.cluster, self.chance, self.witness = cluster, chance, witness
-        self.standby = standby
+        self.standby, self.store = standby, store
         self.workers = []  # of the pipelines and the groups
         self.history = []  # (time, text)
         self.counts = collections.Counter()
@@ -109,6 +110,7 @@ class Faults:
         end, due = time.monotonic() + seconds, 0
         worker_due = time.monotonic() + self.chance.choice(WORKER_INTERVALS)
         standby_due = time.monotonic() + self.chance.choice(STANDBY_INTERVALS)
+        store_due = time.monotonic() + self.chance.choice(STORE_INTERVALS)
         while (now := time.monotonic()) < end:
             self.end_faults(now)
             watch()
@@ -123,6 +125,9 @@ class Faults:
             if now >= standby_due:
                 self.standby.harm(self)
                 standby_due = now + self.chance.choice(STANDBY_INTERVALS)
+            if now >= store_due:
+                self.store.harm(self)
+                store_due = now + self.chance.choice(STORE_INTERVALS)
             time.sleep(0.05)
         for node in self.cluster:
             node.volume.set()
@@ -145,8 +150,8 @@ class Faults:
                     self.cut_power, self.cut_all_power, self.cut_all_power)
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
-        of_brokers = [f for f in self.active
-                      if not f.name.startswith(("worker", "standby", "disk"))]
+        of_brokers = [f for f in self.active if not f.name.startswith(
+            ("worker", "standby", "disk", "store"))]
         if len(of_brokers) >= limit or self.chance.random() < 0.15:
             self.chance.choice(changes)()
         elif self.chance.random() < 0.03:

@@ -10,7 +10,8 @@ import records
 import txn
 from chaos_topics import (ALL_PARTITIONS, BALANCES, NARROW_PRODUCERS,
                           PARTITIONS, QUEUED, REMINDERS, SOURCE, TARGETS,
-                          TOPICS, VIEW_PARTITIONS, by_topic, topic_of)
+                          TIERED_PARTITIONS, TOPICS, VIEW_PARTITIONS, by_topic,
+                          topic_of)
 from node import Closed
 from reader_check import Sent, Stored
 from workload import Worker
@@ -164,20 +165,24 @@ class Witness:
 class Fetcher(Worker):
     """Asks one broker for all partitions; it serves those that it leads."""
     INTERVAL = 0.4
+    HURRIED_S = 0.05  # a Fetch gets at most one object of a tiered partition
 
     def __init__(self, witness, node):
         self.witness, self.node = witness, node
+        self.is_behind = False
         super().__init__()
 
     def step(self):
         with contextlib.suppress(OSError, Closed), self.node.connect(
                 timeout=10) as connection:
             self.fetch(connection)
-            while not self.ended.wait(self.INTERVAL):
+            while not self.ended.wait(
+                    self.HURRIED_S if self.is_behind else self.INTERVAL):
                 self.fetch(connection)
 
     def fetch(self, connection):
         """The targets of the Lua pipeline are read with default settings."""
+        self.is_behind = False
         topics = by_topic(self.witness.positions)
         targets = {t.name: topics.pop(t.name) for t in (BALANCES, REMINDERS)}
         self.fetch_topics(connection, targets, isolation_level=0)
@@ -196,6 +201,9 @@ class Fetcher(Worker):
             for part in topic["Partitions"]:
                 partition = topic["Topic"], part["PartitionIndex"]
                 self.witness.add(partition, part)
+                self.is_behind |= (
+                    partition in TIERED_PARTITIONS and bool(part["Records"])
+                    and end_of(part, 0) < part["LastStableOffset"])
                 if (part["ErrorCode"] == OFFSET_OUT_OF_RANGE
                         and partition not in VIEW_PARTITIONS
                         and topic_of(partition).expires):

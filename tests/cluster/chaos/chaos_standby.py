@@ -1,6 +1,7 @@
 """The standby of `make chaos`: its faults, its promotion, and the verdict.
 
-It has three brokers, and the main cluster's config plus a mirror."""
+It has three brokers, and the main cluster's config with a mirror and without
+tiering."""
 import contextlib
 import json
 
@@ -51,7 +52,8 @@ class Standby:
 
     def start(self):
         login = chaos_security.mirror_login(self.source)
-        self.cluster.configure(chaos_topics.config() + (
+        text = chaos_topics.without_tiering(chaos_topics.config())
+        self.cluster.configure(text + (
             setting(chaos_security.servers(self.source), more=login)
             if self.has_login else setting(self.source.bootstrap)))
         chaos_topics.write_plugins(self.cluster.plugins)

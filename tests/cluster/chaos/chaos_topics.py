@@ -51,6 +51,9 @@ RETENTION = ('config = { ["retention.ms"] = "8s", ["segment.ms"] = "2s", '
 COMPACTION = ('config = { ["cleanup.policy"] = "compact", '
               '["segment.ms"] = "2s", ["delete.retention.ms"] = "30s", '
               '["min.cleanable.dirty.ratio"] = 0.01 }')
+TIERING = ('config = { ["remote.storage.enable"] = true, '
+           '["local.retention.ms"] = "3s", ["segment.ms"] = "4s", '
+           '["file.delete.delay.ms"] = "1s" }')
 
 # Such a home is unavailable for as long as one of its brokers is.
 TWO_COPIES = 'replication_factor = 2, config = { ["min.insync.replicas"] = 2 }'
@@ -70,6 +73,7 @@ class Topic:
     expires: bool = False
     is_trimmed: bool = False
     is_compacted: bool = False
+    is_tiered: bool = False
 
     def declaration(self, lineup):
         serializers = (lineup if self.stamps else SIFT if self.sifts else
@@ -80,6 +84,7 @@ class Topic:
             serializers and f"serializers = {{ {serializers} }}",
             self.copies == 2 and TWO_COPIES,
             self.is_compacted and COMPACTION,
+            self.is_tiered and TIERING,
             self.expires and RETENTION))) + " }\n"
 
     def lanes(self):
@@ -109,7 +114,7 @@ class Topic:
 SOURCE = Topic("payments")
 TARGETS = BOOKED, LATEST, ROUTED, BALANCES, REMINDERS, STATE = (
     Topic("booked"), Topic("latest", is_compacted=True),
-    Topic("routed", moves=True, sifts=True),
+    Topic("routed", moves=True, sifts=True, is_tiered=True),
     Topic("balances"), Topic("reminders", moves=True),
     Topic(f"{chaos_ledger.NAME}.state", width=1, is_compacted=True))
 QUEUED = Topic(chaos_jobs.ORDERED, keys=6), Topic(chaos_jobs.UNORDERED)
@@ -127,6 +132,8 @@ TOPICS = {topic.name: topic for topic in (
     Topic("changed", moves=True, sifts=True, stamps=True),
     Topic("expiring", moves=True, expires=True),
     Topic("trimmed", moves=True, sifts=True, is_trimmed=True),
+    Topic("tiered", is_tiered=True),
+    Topic("pruned", is_tiered=True, is_trimmed=True),
     Topic("strict", moves=True, rejects=True),
     # So many logs wait for a sync at once that they share the write-ahead log.
     Topic("wide", width=24),
@@ -136,6 +143,8 @@ GROUP, GROUP_TOPIC, ASSIGNOR = "readers", TOPICS["scattered"], "lag-aware"
 PRODUCED = [topic for topic in TOPICS.values()
             if topic not in (*TARGETS, CARTS)]
 ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
+TIERED_PARTITIONS = [p for topic in TOPICS.values() if topic.is_tiered
+                     for p in topic.lanes()]
 VIEW_PARTITIONS = [(view, index) for view in chaos_views.SOURCES
                    for index in range(PARTITIONS)]
 
@@ -166,6 +175,10 @@ def config(lineup=LINEUPS[0]):
 def without_carts(text):
     """A config for an apply that must not change that topic."""
     return text.replace(CARTS_DECLARATION, "")
+
+
+def without_tiering(text):
+    return text.replace(f", {TIERING}", "")
 
 
 def grown_partitions(cluster):
