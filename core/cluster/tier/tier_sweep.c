@@ -98,6 +98,7 @@ static void sweep_forget(struct sweep *sweep)
 static void sweep_run(struct store_job *job, struct store_client *client)
 {
     struct sweep *sweep = container_of(job, struct sweep, job);
+    struct store_failure failure;
     char name[TIER_NAME_BYTES];
 
     if (tier_ask_owner(sweep->tier, client, &sweep->own, &sweep->failure) !=
@@ -108,8 +109,15 @@ static void sweep_run(struct store_job *job, struct store_client *client)
         (void)tier_object_name(sweep->objects[sweep->deleted_count], name);
         if (tier_count(sweep->tier, TIER_DELETE,
                        store_delete(client, name, &sweep->failure), 0)) {
-            return;
+            break;
         }
+    }
+    /* In a volume that was unmounted meanwhile, all objects seem deleted. */
+    if (sweep->deleted_count > 0 &&
+        !tier_is_readable(
+            tier_ask_owner(sweep->tier, client, &sweep->own, &failure))) {
+        sweep->failure = failure;
+        sweep->deleted_count = 0;
     }
 }
 

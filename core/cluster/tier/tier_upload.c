@@ -3,7 +3,7 @@
  * 1. A reader thread verifies the batches, and makes the row and the trailer.
  * 2. begin_upload gives the object its name.
  * 3. A store thread reads `owner`, and sends the bytes. It checks each block
- *    again. Retries keep the name and the bytes.
+ *    again, and last `owner`. Retries keep the name and the bytes.
  * 4. finish_upload.
  *
  * From step 2 on, the upload has only open files, so the log may close. */
@@ -175,6 +175,12 @@ static void upload_put(struct store_job *job, struct store_client *client)
                                 &upload->body, &upload->failure);
         (void)tier_count(upload->tier, TIER_PUT, upload->err,
                          upload->body.bytes);
+    }
+    /* A volume that was unmounted meanwhile has not got the object. */
+    if (!upload->err &&
+        !tier_is_readable(tier_ask_owner(upload->tier, client, &upload->own,
+                                         &upload->failure))) {
+        upload->err = ERR_DISK;
     }
 }
 
