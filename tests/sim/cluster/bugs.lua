@@ -22,7 +22,6 @@ return {
   { "no_answer", "cluster/tier/tier_upload.c", "} else if (upload->err) {", "} else if (upload->err && !BUG) {" },
   { "no_fence", "metadata/state/tier_draft_core.c", "p->tier->upload != NULL", "!BUG && &" },
   { "no_fence", "metadata/state/state_tier_core.c", "leader_epoch != -1", "!BUG && &" },
-  { "leader_checks", "metadata/state/state_tier_core.c", "p->offset > of->tier->tiered_end", "!BUG && &" },
   { "lack_votes", "cluster/replica/start_offset_core.c", "core->history_start < 0", "BUG || &" },
   { "pending", "metadata/model/election_core.c", "if (p->tier != NULL) {", "if (p->tier != NULL && !BUG) {" },
   { "straddle", "metadata/state/tier_draft_core.c", "tier_partition_at(tier, 0)->end_offset <= offset",
@@ -33,4 +32,5 @@ return {
   { "no_delay", "cluster/tier/tier_sweep.c", "waited_ms < keep_ms", "(BUG ? waited_ms <= 0 : &)" },
   { "no_owner", "cluster/tier/tier_sweep.c", "if (tier_ask_owner(sweep->tier, client, &sweep->own, &sweep->failure) !=",
     "if (BUG) {} else &" },
+  { "no_owner", "cluster/tier/tier_sweep.c", "tier->standing == TIER_OWNED", "(BUG || &)" },
 }

@@ -400,8 +400,8 @@ void check_cluster(void)
     each_partition(p)
     {
         await_workers(p, counts[p - world.partitions]);
-        if (partition_is_tiered(p)) {
-            client_read_all(p, now_ms() + HEAL_MS);
+        if (partition_is_tiered(p) && !client_read_all(p, now_ms() + HEAL_MS)) {
+            wrong("%s: a reader does not reach the end", p->name);
         }
     }
     each_node(node)

@@ -346,21 +346,19 @@ int64_t client_start_offset(const struct partition *p)
     return start;
 }
 
-void client_read_all(struct partition *p, int64_t end_ms)
+bool client_read_all(struct partition *p, int64_t end_ms)
 {
     int64_t end = p->acknowledged_end;
+    int64_t position = -1;
 
-    for (int64_t position = -1; position < end; sleep_ms(10)) {
-        if (now_ms() > end_ms) {
-            wrong("%s: a reader stays at offset %lld", p->name,
-                  (long long)position);
-        }
+    for (; position < end && now_ms() < end_ms; sleep_ms(10)) {
         if (client_find_leader(&admin, p)) {
             position = position < 0 ? consumer_find_start(&admin, p)
                                     : consumer_fetch(&admin, p, position);
         }
     }
     client_disconnect(&admin);
+    return position >= end;
 }
 
 void client_trim(struct partition *p, int64_t offset)

@@ -249,7 +249,7 @@ static void switch_tiering(struct node *node)
 }
 
 /* The leader writes alone for so long. Then the other replica is elected. */
-static bool force_other(const struct partition *p, struct node *leader,
+static bool force_other(struct partition *p, struct node *leader,
                         struct node *other, int alone_ms)
 {
     say("FAULT: broker %d will be forced to lead %s", other->id, p->name);
@@ -257,6 +257,7 @@ static bool force_other(const struct partition *p, struct node *leader,
     sleep_ms(alone_ms);
     node_stop(leader, SIGKILL, DAY_MS);
     other->down_until_ms = 0;
+    store_set_claimed(true); /* so that its own records stay on its disk */
     for (int i = 0; i < FORCE_TRIES && p->leader != other->id; i++) {
         sleep_ms(1000);
         if (p->leader < 0 && other->program.process != NULL) {
@@ -266,6 +267,8 @@ static bool force_other(const struct partition *p, struct node *leader,
                 p->topic->name, other->id);
         }
     }
+    (void)client_read_all(p, now_ms() + SEGMENT_MS);
+    store_set_claimed(false);
     return p->leader == other->id;
 }
 
@@ -273,7 +276,7 @@ static bool force_other(const struct partition *p, struct node *leader,
  * elected again later, with a longer log that differs from the store. */
 static void force_election(struct node *any)
 {
-    const struct partition *p = &world.partitions[world.partition_count - 1];
+    struct partition *p = &world.partitions[world.partition_count - 1];
     struct node *first = &world.nodes[MAX(p->leader, 0)];
     unsigned others = client_replicas(p) & ~(1u << first->id);
     struct node *second = &world.nodes[__builtin_ffs((int)others >> 1)];
@@ -300,6 +303,7 @@ static void set_clock(struct node *any)
 
     skew = chance(60) ? skew : -skew;
     world.had_slow_clock |= skew < -60;
+    world.had_fast_clock |= skew > 0;
     say("FAULT: the clock of broker %d is off by %d min", suspect->id, skew);
     suspect->program.machine->skew_ms = skew * INT64_C(60000);
 }

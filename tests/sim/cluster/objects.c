@@ -143,6 +143,10 @@ static void objects_observe(struct partition *p, const struct topic *topic)
         now->start.offset > tier->tiered_end) {
         wrong("%s: the local start is outside the objects", p->name);
     }
+    if (tier->log_start < p->log_start || now->start.offset < p->local_start ||
+        tier->tiered_end < p->tiered_end) {
+        wrong("%s: one of its three offsets falls", p->name);
+    }
     if (p->log_start != tier->log_start) {
         check_complete(p, 0, &(struct found_list){.end = tier->log_start},
                        now->leader);
@@ -231,6 +235,14 @@ static const char *objects_find_undeleted(int64_t since_ms)
     return NULL;
 }
 
+/* Retention distrusts a clock that was corrected forwards. */
+static bool objects_lag(const struct partition *p, int64_t end)
+{
+    return p->is_switched_off     ? p->tiered_end > 0
+           : world.had_slow_clock ? p->tiered_end < end
+                                  : p->local_start < end;
+}
+
 void objects_await_work(int64_t end_ms)
 {
     int64_t since_ms = now_ms();
@@ -246,9 +258,7 @@ void objects_await_work(int64_t end_ms)
     each_partition(p)
     {
         while (partition_is_tiered(p) &&
-               (p->is_switched_off
-                    ? p->tiered_end > 0
-                    : p->local_start < ends[p - world.partitions])) {
+               objects_lag(p, ends[p - world.partitions])) {
             if (now_ms() > end_ms) {
                 wrong("%s: tiering stays at offset %lld", p->name,
                       (long long)p->local_start);
@@ -256,7 +266,9 @@ void objects_await_work(int64_t end_ms)
             sleep_ms(LOOK_MS);
         }
     }
-    while ((path = objects_find_undeleted(since_ms)) != NULL) {
+    /* A fast clock dates a deletion late, and a slow one is distrusted. */
+    while (!world.had_fast_clock && !world.had_slow_clock &&
+           (path = objects_find_undeleted(since_ms)) != NULL) {
         if (now_ms() > end_ms) {
             wrong("%s is never deleted", path);
         }

@@ -30,10 +30,11 @@ static struct simdisk *store_reach(struct machine *machine, const char *path)
     if (fault == STORE_SLOW) {
         sleep_ms(random_below(chance(LATE_PERCENT) ? LATE_MS : SLOW_MS));
     }
-    is_away = faults[machine->id] == STORE_AWAY || has_missed_volume;
-    has_missed_volume = is_away &&
-                        strncmp(path, STORE "/", sizeof(STORE)) == 0 &&
-                        strcmp(path, OWNER_PATH) != 0;
+    is_away = faults[machine->id] == STORE_AWAY || has_missed_volume ||
+              (fault == STORE_FLAPPING && chance(FAILING_PERCENT));
+    if (strcmp(path, STORE) != 0) {
+        has_missed_volume = is_away && strcmp(path, OWNER_PATH) != 0;
+    }
     return is_away ? bare : volume;
 }
 
@@ -53,7 +54,8 @@ struct disk *store_disk(void)
 
 void store_set_fault(const struct node *node, enum store_fault fault)
 {
-    static const char *const names[] = {"well", "away", "failing", "slow"};
+    static const char *const names[] = {"well", "away", "flapping", "failing",
+                                        "slow"};
 
     /* The first `owner` would be written to the mount point. */
     if (faults[node->id] != fault && disk_exists(store_disk(), OWNER_PATH)) {

@@ -17,7 +17,7 @@ enum {
     KAFKA_PORT = 9092,
     SEGMENT_MS = 3000,
     TOMBSTONE_MS = 2000, /* delete.retention.ms */
-    KEEP_DELETED_MS = 2000,
+    KEEP_DELETED_MS = 5000,
     UNFINISHED_MS = 15000, /* the same for unfinished uploads; see bugs.lua */
 };
 
@@ -99,7 +99,8 @@ struct world {
     bool has_store;
     bool holds_level;    /* brokers start at the previous feature level */
     bool had_slow_clock; /* by more than an hour */
-    bool has_damage;     /* a fault has harmed a file, or a write has failed */
+    bool had_fast_clock;
+    bool has_damage; /* a fault has harmed a file, or a write has failed */
 };
 
 extern struct world world;
@@ -156,8 +157,8 @@ void clients_start(struct partition *p);
 /* A bit for each broker that has a replica; 0 if nobody answers. */
 unsigned client_replicas(const struct partition *p);
 int64_t client_start_offset(const struct partition *p); /* -1: no answer */
-/* Reads from the start up to the acknowledged records. */
-void client_read_all(struct partition *p, int64_t end_ms);
+/* Reads from the start up to the acknowledged records. False: time is up. */
+bool client_read_all(struct partition *p, int64_t end_ms);
 void client_trim(struct partition *p, int64_t offset);
 void client_elect(const struct partition *p);
 void client_move(const struct partition *p, int32_t *replicas);
@@ -204,7 +205,8 @@ void check_cluster(void);
 /* store.c */
 enum store_fault {
     STORE_WELL,
-    STORE_AWAY, /* an empty folder takes its place */
+    STORE_AWAY,     /* an empty folder takes its place */
+    STORE_FLAPPING, /* it does so now and then */
     STORE_FAILING,
     STORE_SLOW,
 };
