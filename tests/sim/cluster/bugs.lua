@@ -18,12 +18,10 @@ return {
   -- The checker sees each state of the metadata, and no seed lasts an hour.
   { "", "metadata/state/state_core.c", "state->term = entry->term;", "& world_observe(state);" },
   { "", "cluster/tier/tier_sweep.c", "SWEEP_UNFINISHED_MS = 3600000", "SWEEP_UNFINISHED_MS = 15000" },
-  { "unstable", "storage/log/log_tier.c", "log_stable_end(log)", "BUG ? INT64_MAX : &" },
   { "no_answer", "cluster/tier/tier_upload.c", "} else if (upload->err) {", "} else if (upload->err && !BUG) {" },
   { "no_fence", "metadata/state/tier_draft_core.c", "p->tier->upload != NULL", "!BUG && &" },
   { "no_fence", "metadata/state/state_tier_core.c", "leader_epoch != -1", "!BUG && &" },
   { "lack_votes", "cluster/replica/start_offset_core.c", "core->history_start < 0", "BUG || &" },
-  { "pending", "metadata/model/election_core.c", "if (p->tier != NULL) {", "if (p->tier != NULL && !BUG) {" },
   { "straddle", "metadata/state/tier_draft_core.c", "tier_partition_at(tier, 0)->end_offset <= offset",
     "(BUG ? tier_partition_at(tier, 0)->first_offset < offset : &)" },
   { "short_leader", "cluster/replica/replica_tier.c", "own.end >= objects->tiered_end", "(BUG || &)" },

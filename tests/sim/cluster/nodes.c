@@ -34,6 +34,7 @@ static void node_write_config(const struct node *node)
         "listeners = { { bind = '127.0.0.' .. id .. ':%d' } }\n"
         "limits = { loops = %d, connections = 1000 }\n"
         "storage = { retention_check = '1s' }\n"
+        "history = { keep = 0 }\n" /* its samples need a child process */
         "defaults = { config = { ['retention.ms'] = '30d' } }\n"
         "cluster.max_feature_level = %d\n"
         "tier = %s and { folder = '" STORE "', keep_deleted = '%dms' } or nil\n"

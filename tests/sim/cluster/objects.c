@@ -7,7 +7,7 @@
 
 #define TEMPORARY STORE "/.tmp/"
 
-enum { LOOK_MS = 500, CLOCK_ERROR_MS = 1000 };
+enum { LOOK_MS = 500, CLOCK_ERROR_MS = 1000, COMMAND_MS = 30000 };
 
 /* An object that has, or had, a row. */
 struct known {
@@ -17,6 +17,7 @@ struct known {
     int32_t leader_epoch; /* in which its upload began */
     enum tier_state state;
     uint64_t seen_index; /* of the last state with its row */
+    int64_t dropped_ms;  /* when its row became `deleting` */
     int64_t due_ms;      /* for its deletion; INT64_MAX: it is in use */
     bool is_late;        /* its PUT has arrived after that */
 };
@@ -157,17 +158,22 @@ static void objects_observe(struct partition *p, const struct topic *topic)
     objects_check_rows(p, now);
 }
 
+/* A command that dates rows has the time at which it was sent. If it is late,
+ * it also dates the rows that were dropped meanwhile. */
 static void objects_observe_deleting(const struct sorted_list *rows)
 {
     for (int32_t i = 0; i < rows->count; i++) {
         const struct tier_object *row = sorted_list_at(rows, i);
         struct known *known = objects_note(row, -1);
+        int64_t dated_ms = row->deleting_since_ms - sys.clock.wall_start_ms;
 
         if (known->state != TIER_DELETING) {
             known->state = TIER_DELETING;
-            known->due_ms =
-                now_ms() + (row->was_stored ? KEEP_DELETED_MS : UNFINISHED_MS);
+            known->dropped_ms = now_ms();
         }
+        dated_ms = MAX(dated_ms, known->dropped_ms - COMMAND_MS);
+        known->due_ms = MIN(dated_ms, known->dropped_ms) +
+                        (row->was_stored ? KEEP_DELETED_MS : UNFINISHED_MS);
     }
 }
 
