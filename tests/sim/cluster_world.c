@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
-enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 600 };
+enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 1200 };
 
 static const char *const bug_names[] = {
     "none",       "mark",     "clock",        "defaults",      "swap",
