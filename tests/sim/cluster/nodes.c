@@ -34,11 +34,14 @@ static void node_write_config(const struct node *node)
         "listeners = { { bind = '127.0.0.' .. id .. ':%d' } }\n"
         "limits = { loops = %d, connections = 1000 }\n"
         "storage = { retention_check = '1s' }\n"
+        "history = { keep = 0 }\n" /* its samples need a child process */
         "defaults = { config = { ['retention.ms'] = '30d' } }\n"
         "cluster.max_feature_level = %d\n"
+        "tier = %s and { folder = '" STORE "', keep_deleted = '%dms' } or nil\n"
         "%s\n",
         node->id, world.node_count, KAFKA_PORT,
         chance(70) ? 1 : 2 + random_below(2), world.holds_level ? 8 : 0,
+        world.has_store ? "true" : "false", KEEP_DELETED_MS,
         node->wrong_setting == NULL ? "" : node->wrong_setting);
     enum err err =
         disk_replace(node_disk(node), "/config.lua", text, strlen(text), NULL);
