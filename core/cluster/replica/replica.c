@@ -136,9 +136,7 @@ enum err replica_open(const struct replica_options *options,
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     replica->core.start = options->start;
-    if (replica_follow_objects(replica, options->objects)) {
-        replica_continue_retention(replica, 0);
-    }
+    (void)replica_follow_objects(replica, options->objects);
     log_hold_expired(replica->log, options->start.is_shared);
     if (options->controller != NULL) {
         log_limit_compaction(replica->log, replica_compaction_limit, replica);

@@ -383,6 +383,9 @@ int64_t start_offset_core_wanted(const struct replica_core *core,
 bool start_offset_core_allows_restart(const struct replica_core *core,
                                       const struct replica_ends *log,
                                       int64_t offset);
+/* On a leader: no replica has a record below this offset. */
+int64_t start_offset_core_lowest(const struct replica_core *core,
+                                 const struct replica_ends *log);
 /* A follower joins the ISR only if its log starts here or later. */
 int64_t start_offset_core_required(const struct replica_core *core,
                                    const struct replica_ends *log);

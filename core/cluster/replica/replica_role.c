@@ -102,7 +102,8 @@ void replica_advance(struct replica *replica)
         copy_changed(replica->copy, &ends);
     }
     if (replica->tiered != NULL && replica->core.role == REPLICA_LEADER) {
-        tier_log_review(replica->tiered, replica->core.leader_epoch);
+        tier_log_review(replica->tiered, replica->core.leader_epoch,
+                        start_offset_core_lowest(&replica->core, &ends));
     }
     watch_advance(&replica->committed, replica->core.high_watermark);
     replica_trims_answer(replica);

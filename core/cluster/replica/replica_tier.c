@@ -56,6 +56,13 @@ bool replica_skip_objects(struct replica *replica,
               "it leads from offset %lld",
               replica->topic_name, (int)replica->partition, (long long)fork,
               (long long)objects->tiered_end);
+    } else {
+        trace(TRACE_WARN,
+              "partition \"%s-%d\": this replica lacks records that the store "
+              "has, so it leads from offset %lld; replicas with older records "
+              "join once it has checked the store",
+              replica->topic_name, (int)replica->partition,
+              (long long)objects->tiered_end);
     }
     /* A log that fails here is ending the process already. */
     return fork < 0

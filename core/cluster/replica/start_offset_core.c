@@ -51,6 +51,19 @@ static int64_t start_offset_core_lowest_in_sync(const struct replica_core *core,
     return lowest;
 }
 
+int64_t start_offset_core_lowest(const struct replica_core *core,
+                                 const struct replica_ends *log)
+{
+    int64_t lowest = log->start;
+
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        const struct replica_follower *follower = &core->followers[i];
+
+        lowest = MIN(lowest, follower->has_session ? follower->start : 0);
+    }
+    return lowest;
+}
+
 bool start_offset_core_propose(const struct replica_core *core,
                                const struct replica_ends *log, int64_t *offset)
 {

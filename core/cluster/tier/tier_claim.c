@@ -331,10 +331,17 @@ static void claim_count_later(struct claim *claim, const struct topic *theirs,
             ? topic->partitions[index].tier
             : NULL;
 
-    for (int32_t i = tier_partition_seek(later, own ? own->tiered_end : 0);
+    for (int32_t i = tier_partition_seek(later, own ? own->log_start : 0);
          i < later->objects.count; i++) {
-        claim->shown.later_count++;
-        claim->shown.later_bytes += tier_partition_at(later, i)->bytes;
+        const struct tier_object *object = tier_partition_at(later, i);
+        const struct tier_object *known =
+            tier_partition_find(own, object->end_offset - 1);
+
+        if (known == NULL || known->index != object->index ||
+            known->random != object->random) {
+            claim->shown.later_count++;
+            claim->shown.later_bytes += object->bytes;
+        }
     }
 }
 

@@ -13,6 +13,7 @@ struct tier_check {
     struct tier *tier;
     struct store_job job;
     struct owner own;
+    int64_t lowest_start; /* no replica loses an object that ends by here */
     const struct tier_object *objects[WISH_OBJECTS_MAX];
     int32_t count;
     int32_t good_count;
@@ -50,7 +51,8 @@ static void local_check_run(struct store_job *job, struct store_client *client)
         const struct tier_object *object = check->objects[check->good_count];
         struct trailer trailer = {0};
 
-        if (object->state != TIER_LOST) {
+        if (object->state != TIER_LOST &&
+            object->end_offset > check->lowest_start) {
             check->err = tier_count(
                 check->tier, TIER_GET,
                 tier_get_trailer(client, object, &trailer, &check->failure),
@@ -79,7 +81,9 @@ static void local_check_done(struct store_job *job)
     tier_note_result(check->tier, TIER_GET,
                      check->err == ERR_DISK ? &check->failure : NULL);
     for (int32_t i = 0; i < check->good_count; i++) {
-        tier_clear_damage(check->tier, check->objects[i], TIER_TRAILER);
+        if (check->objects[i]->end_offset > check->lowest_start) {
+            tier_clear_damage(check->tier, check->objects[i], TIER_TRAILER);
+        }
     }
     if (topic != NULL && check->good_count > 0) {
         /* The config may have changed during the check. */
@@ -104,6 +108,7 @@ void local_free_start(struct duty *duty)
 
     check->duty = duty;
     check->tier = duty->task->tier;
+    check->lowest_start = duty->task->wish.lowest_start;
     check->own = tier_own(check->tier);
     check->job =
         (struct store_job){.run = local_check_run, .done = local_check_done};

@@ -118,7 +118,8 @@ static void tier_log_deliver(struct mail *mail)
     mem_free(sent);
 }
 
-void tier_log_review(struct tier_log *tiered, int32_t leader_epoch)
+void tier_log_review(struct tier_log *tiered, int32_t leader_epoch,
+                     int64_t lowest_start)
 {
     const struct tier_wish *last = &tiered->wished;
     struct tier_wish wish = {.leader_epoch = leader_epoch};
@@ -128,11 +129,13 @@ void tier_log_review(struct tier_log *tiered, int32_t leader_epoch)
         wish.upload_end = log_upload_end(tiered->log);
         wish.expired_end = log_local_expired_end(tiered->log);
         wish.own_start = log_local_start(tiered->log);
+        wish.lowest_start = lowest_start;
     }
     if (wish.leader_epoch == last->leader_epoch &&
         wish.upload_end == last->upload_end &&
         wish.expired_end == last->expired_end &&
-        wish.own_start == last->own_start) {
+        wish.own_start == last->own_start &&
+        wish.lowest_start == last->lowest_start) {
         return;
     }
     tiered->wished = wish;

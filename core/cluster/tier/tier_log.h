@@ -14,8 +14,9 @@ struct tier_log *tier_log_open(struct tier *tier, struct log *log,
  * before the local start follows. Returns whether an offset has changed. */
 bool tier_log_update(struct tier_log *tiered,
                      const struct tier_partition *objects);
-/* After any change of a leader's log. */
-void tier_log_review(struct tier_log *tiered, int32_t leader_epoch);
+/* After any change of a leader's log. lowest_start: see struct tier_wish. */
+void tier_log_review(struct tier_log *tiered, int32_t leader_epoch,
+                     int64_t lowest_start);
 /* The next two accept NULL. The log begins to close: its jobs stop waiting. */
 void tier_log_close(struct tier_log *tiered);
 /* The log has closed. */

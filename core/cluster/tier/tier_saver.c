@@ -60,8 +60,10 @@ static void saver_done(struct store_job *job)
     saver->has_failed = has_failed;
     saver->trouble = saver->failure;
     if (saver->err) {
-        saver->due_ms =
-            env_now_ms(tier->env) + tier_back_off(tier, &saver->pause_ms);
+        /* Each attempt copies the whole database. */
+        saver->pause_ms = MIN(2 * saver->pause_ms + SAVER_LOOK_MS,
+                              tier->options.metadata_every_ms);
+        saver->due_ms = env_now_ms(tier->env) + saver->pause_ms;
     } else {
         saver->saved_index = saver->meta.index;
         saver->pause_ms = 0;

@@ -11,10 +11,11 @@ enum { WISH_OBJECTS_MAX = 64 };
 /* An offset of 0 asks for nothing. */
 struct tier_wish {
     int32_t leader_epoch;
-    int64_t upload_end;  /* log_upload_end() */
-    int64_t expired_end; /* log_local_expired_end() */
-    int64_t damage_end;  /* no replica can repair some offsets below it */
-    int64_t own_start;   /* the leader's log begins here */
+    int64_t upload_end;   /* log_upload_end() */
+    int64_t expired_end;  /* log_local_expired_end() */
+    int64_t damage_end;   /* no replica can repair some offsets below it */
+    int64_t own_start;    /* the leader's log begins here */
+    int64_t lowest_start; /* no replica has a record below it */
 };
 
 /* Whether the partition has nothing that the wish still waits for. */

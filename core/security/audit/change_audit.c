@@ -289,6 +289,24 @@ static void change_note_elections(struct change_note *note,
     }
 }
 
+/* The objects are of one partition. */
+static void change_note_lost(struct change_note *note,
+                             const struct command_lose_objects *c)
+{
+    const struct topic *topic =
+        c->objects_count == 0
+            ? NULL
+            : change_note_accepted(note, 0, c->objects[0].topic_id);
+
+    if (topic != NULL) {
+        change_note(
+            note, ACL_ALTER, ACL_TOPIC, topic->name,
+            arena_printf(&note->arena,
+                         "accept the loss of stored records of partition %d",
+                         c->objects[0].index));
+    }
+}
+
 static void change_note_throttles(struct change_note *note,
                                   const struct command_set_throttles *c)
 {
@@ -400,6 +418,9 @@ static void change_note_cluster(struct change_note *note,
     case COMMAND_ACCEPT_LOSSES:
         change_note(note, ACL_ALTER, ACL_TOPIC, c->accept_losses.topic,
                     STR_LIT("accept lost work"));
+        break;
+    case COMMAND_LOSE_OBJECTS:
+        change_note_lost(note, &c->lose_objects);
         break;
     case COMMAND_SET_ALERT:
         change_note(

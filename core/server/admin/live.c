@@ -201,7 +201,8 @@ const struct admin_verb admin_live_verbs[] = {
     {"live.partitions",
      "Lists partitions with their offsets, size and times; \"topic\": a text "
      "or an array of texts, all topics without it; \"views\": true adds views, "
-     "with the offsets of their sources.",
+     "with the offsets of their sources, and needs \"tiers\": true for tiered "
+     "topics.",
      live_partitions, ADMIN_REACHABLE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.members",

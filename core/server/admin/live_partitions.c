@@ -104,11 +104,42 @@ static bool live_partitions_row(struct admin_call *call)
     return true;
 }
 
+/* NULL: none of them has records in the store. */
+static const struct topic *
+live_partitions_find_stored(const struct live_topics *topics)
+{
+    for (size_t at = 0; at < topics->count; at++) {
+        const struct topic *source =
+            image_resolve(topics->image, topics->items[at]);
+
+        for (int32_t i = 0; i < source->partitions_count; i++) {
+            if (tier_has_objects(source->partitions[i].tier)) {
+                return topics->items[at];
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Only SQL asks for views. An older one would read the files alone, and leave
+ * the stored records out. */
 static void live_partitions_begin(struct admin_call *call,
                                   const struct live_topics *topics)
 {
     struct live_partitions *p = ARENA_NEW(&call->arena, struct live_partitions);
+    const struct topic *stored =
+        jsontree_member(call->request, "views")->whole != 0 &&
+                jsontree_member(call->request, "tiers")->whole == 0
+            ? live_partitions_find_stored(topics)
+            : NULL;
 
+    if (stored != NULL) {
+        admin_fail(call,
+                   "topic \"%s\" is tiered, and this program is too old to "
+                   "read the store: use the broker's version of tidemark",
+                   stored->name.ptr);
+        return;
+    }
     p->topics = topics;
     call->own = p;
     admin_rows(call, live_partitions_row, admin_done);

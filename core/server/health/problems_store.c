@@ -57,7 +57,6 @@ static void store_note_overlap(void *arg, const struct repair_finding *finding)
 }
 
 bool problems_is_only_copy(const struct state *state,
-                           const struct replicas *replicas,
                            const struct repair *repair,
                            const struct tier_object *object)
 {
@@ -65,24 +64,17 @@ bool problems_is_only_copy(const struct state *state,
         topics_find_id(&state->topics, object->topic_id);
     const struct topic_partition *p =
         topic == NULL ? NULL : &topic->partitions[object->partition];
-    struct replica *replica =
-        replicas_find(replicas, object->topic_id, object->partition);
     struct store_overlap overlap = {.object = object};
-    int64_t local_start;
 
     if (p == NULL || p->tier == NULL) {
         return false;
     }
-    local_start =
-        replica != NULL && replica_leads(replica)
-            ? MAX(log_local_start(replica_log(replica)), p->start.offset)
-            : p->start.offset;
     if (repair != NULL) {
         repair_list_partition(repair, object->topic_id, object->partition,
                               store_note_overlap, &overlap);
     }
     return overlap.is_lost ||
-           MAX(object->first_offset, p->tier->log_start) < local_start;
+           MAX(object->first_offset, p->tier->log_start) < p->start.offset;
 }
 
 static void store_add(struct problems *problems, const char *cause,
@@ -234,9 +226,8 @@ static void store_note_damage(void *arg, const struct tier_damage *damage)
     const struct problems_options *options = all->problems->options;
     const struct tier_object *object = damage->object;
     struct arena *arena = all->problems->arena;
-    bool is_lost =
-        problems_is_only_copy(controller_state(options->controller),
-                              options->replicas, options->repair, object);
+    bool is_lost = problems_is_only_copy(controller_state(options->controller),
+                                         options->repair, object);
     struct str key = arena_printf(arena, "%d %d %s", is_lost,
                                   (int)object->partition, object->topic);
     struct store_damage *sum = map_find(&all->found, key);

@@ -90,8 +90,10 @@ enum err extent_read(struct disk *disk, const char *folder, struct extent *out,
     struct file *file = NULL;
     enum err err = segment_list_read(&segments, why);
 
-    *out =
-        (struct extent){.end = segment_list_last(&segments), .last_epoch = -1};
+    *out = (struct extent){
+        .start = segments.count == 0 ? -1 : segments.items[0].base,
+        .end = segment_list_last(&segments),
+        .last_epoch = -1};
     segment_list_fini(&segments);
     if (err || out->end < 0) {
         return err;

@@ -10,6 +10,7 @@
 
 struct extent {
     struct uuid topic_id; /* zero: the folder does not say */
+    int64_t start;        /* of its first segment; -1: it has none */
     int64_t end;          /* -1: it has no segment */
     int32_t last_epoch;   /* -1: unknown */
     bool is_damaged;

@@ -421,6 +421,9 @@ enum err backup_run(const struct backup_options *options,
                        .store.lock_fd = -1};
     enum err err = backup_open(&b, why);
 
+    if (!err && b.store.finished.run > 0) {
+        err = tiered_check_store(&b.origin.state, options->data_folder, why);
+    }
     err = err ? err : backup_hold(&b, why);
     err = err ? err : backup_list(&b, why);
     if (!err) {

@@ -78,6 +78,7 @@ static void listing_add(void *arg, const char *name, bool is_folder)
         if (small_files_load_start(disk_real(), path, &copy.start, NULL)) {
             copy.start = -1;
         }
+        copy.start = MAX(copy.start, extent.start);
         copy.is_damaged = extent.is_damaged;
         copy.is_older = listing->is_older ||
                         extent.end < redo_start_of(listing->redo, str_of(name));

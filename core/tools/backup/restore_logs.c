@@ -101,6 +101,17 @@ static struct log_config restorer_config(const struct topic_settings *settings)
         .flush_ms = INT64_MAX};
 }
 
+/* Whether this time has passed the topic's retention since the backup began. */
+static bool restorer_has_expired(const struct restorer *r, int64_t time_ms)
+{
+    const struct topic_settings *settings = &r->topic->settings;
+
+    return (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
+           settings->retention_ms >= 0 && time_ms >= 0 &&
+           time_ms >= r->store->finished.began_ms - settings->retention_ms &&
+           time_ms < env_wall_ms(r->env) - settings->retention_ms;
+}
+
 /* A topic that was deleted during the backup has no files. A journal starts
  * empty, because it holds only the state of producers. A log begins behind the
  * records that the store has, also if its files are missing or old. */
@@ -127,6 +138,12 @@ static void restorer_choose_files(struct restorer *r, const char *name)
     r->files.start = MAX(r->files.start, backup_stored_end(r->topic, r->index));
     if (tier != NULL && r->files.start == tier->tiered_end) {
         restore_txns_continue(&r->txns, tier);
+    }
+    for (int32_t i = 0; tier != NULL && i < tier->objects.count; i++) {
+        const struct tier_object *object = tier_partition_at(tier, i);
+
+        r->expired_bytes +=
+            restorer_has_expired(r, object->newest_at_ms) ? object->bytes : 0;
     }
 }
 
@@ -163,19 +180,6 @@ static enum err restorer_append(struct restorer *r, struct str batches,
     return err ? why_set(why, err, "could not write \"%s\": %s", r->path,
                          err_text(err))
                : ERR_NONE;
-}
-
-/* Whether the batch has passed its topic's retention since the backup began. */
-static bool restorer_has_expired(const struct restorer *r,
-                                 const struct batch_header *batch)
-{
-    const struct topic_settings *settings = &r->topic->settings;
-
-    return (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
-           settings->retention_ms >= 0 && batch->max_timestamp >= 0 &&
-           batch->max_timestamp >=
-               r->store->finished.began_ms - settings->retention_ms &&
-           batch->max_timestamp < env_wall_ms(r->env) - settings->retention_ms;
 }
 
 static void restorer_report_expired(struct restorer *r)
@@ -216,7 +220,7 @@ static enum err restorer_write(struct restorer *r, uint8_t *batches,
         if (!err && r->has_batches) {
             restore_txns_note(&r->txns, batches + at, &batch);
             r->expired_bytes +=
-                restorer_has_expired(r, &batch) ? batch.bytes : 0;
+                restorer_has_expired(r, batch.max_timestamp) ? batch.bytes : 0;
         }
         backup_clear_producer(batches + at);
     }

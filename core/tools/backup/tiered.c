@@ -4,10 +4,10 @@
 #include "base/units.h"
 #include "cluster/tier/tier_meta.h"
 #include "metadata/model/seal_key.h"
+#include "tools/client/ask.h"
 
-void tiered_note_backup(const struct state *state, const struct report *report)
+static int64_t tiered_count_bytes(const struct state *state)
 {
-    struct arena arena = {0};
     struct topic *topic;
     int64_t bytes = 0;
 
@@ -18,6 +18,44 @@ void tiered_note_backup(const struct state *state, const struct report *report)
             bytes += tier == NULL ? 0 : tier->bytes;
         }
     }
+    return bytes;
+}
+
+/* A row of live.store. */
+static void tiered_take_standing(void *arg, const struct jsontree *row,
+                                 struct str line)
+{
+    struct str standing = jsontree_member(row, "standing")->text;
+
+    (void)line;
+    *(bool *)arg |=
+        str_eq(standing, str_of(tier_standing_name(TIER_OWNED))) ||
+        str_eq(standing, str_of(tier_standing_name(TIER_READ_ONLY)));
+}
+
+enum err tiered_check_store(const struct state *state, const char *data_folder,
+                            struct why *why)
+{
+    bool is_readable = tiered_count_bytes(state) == 0;
+    enum err err = is_readable
+                       ? ERR_NONE
+                       : ask(data_folder, STR_LIT("{\"verb\":\"live.store\"}"),
+                             tiered_take_standing, &is_readable, why);
+
+    return err || is_readable
+               ? err
+               : why_set(why, ERR_NOT_FOUND,
+                         "no broker can read the store of tiered storage, so "
+                         "the earlier backup may have the last copy of "
+                         "uploaded records. It is unchanged: see `tidemark "
+                         "cluster status`, or name a new folder");
+}
+
+void tiered_note_backup(const struct state *state, const struct report *report)
+{
+    int64_t bytes = tiered_count_bytes(state);
+    struct arena arena = {0};
+
     if (bytes > 0) {
         report->note(
             report->arg, false, "store",

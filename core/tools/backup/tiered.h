@@ -6,6 +6,9 @@
 #include "metadata/state/state_core.h"
 #include "tools/backup/report.h"
 
+/* Fails if this metadata lists objects, and no broker can read the store. */
+MUST_USE enum err tiered_check_store(const struct state *state,
+                                     const char *data_folder, struct why *why);
 /* Says that the backup with this metadata depends on the store, if it does. */
 void tiered_note_backup(const struct state *state, const struct report *report);
 

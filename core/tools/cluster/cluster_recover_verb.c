@@ -185,7 +185,8 @@ static void recover_print_store(struct telling *t)
                 arena_printf(&t->arena,
                              "offsets %lld to %lld of %s-%d are lost: this "
                              "disk lacks them, and its metadata is too old "
-                             "to list them in the store",
+                             "to list them in the store. `tidemark restore "
+                             "--from-tier` may get them",
                              (long long)p->gap_from, (long long)p->gap_to - 1,
                              p->topic.ptr, p->index));
         }

@@ -207,14 +207,16 @@ static enum err live_ask(struct partition_live *live, struct str name,
         live->has_all = true;
         return source->ask(
             source->arg,
-            STR_LIT("{\"verb\":\"live.partitions\",\"views\":true}"), live_row,
-            live, why);
+            STR_LIT(
+                "{\"verb\":\"live.partitions\",\"views\":true,\"tiers\":true}"),
+            live_row, live, why);
     }
     live->asked++;
     err = source->ask(
         source->arg,
         JSON_PRINT(&live->arena, JSON_WORD("verb", "live.partitions"),
-                   JSON_BOOL("views", true), JSON_TEXT("topic", name)),
+                   JSON_BOOL("views", true), JSON_BOOL("tiers", true),
+                   JSON_TEXT("topic", name)),
         live_row, live, why);
     topic = live_add_topic(live, name);
     topic->is_whole = true;

@@ -1,6 +1,7 @@
 """Tiered partitions on three brokers: failovers, new disks and elections."""
 import contextlib
 import shutil
+import time
 
 import pytest
 
@@ -11,6 +12,7 @@ import txn
 from cluster import until
 from config_calls import alter
 from placing import create_on, elect, moves, reassign
+from s3_mock import S3Mock
 from tier_records import batch, value
 from tiering import TIERED, await_offloaded, starts
 
@@ -112,6 +114,40 @@ def test_uploads_wait_for_a_broker_that_sees_another_folder(
     await_offloaded(three.data, "t", 300)
 
 
+def test_dropped_objects_of_a_segment_count_for_nothing(new_cluster):
+    """Each election ends an object, and the fourth one cannot be uploaded."""
+    with S3Mock() as s3:
+        cluster = new_cluster(**s3.settings(), **{
+            "storage.retention_check": "200ms"}).start()
+        create_on(cluster[1], "t", [1, 2], **KEPT | {"segment.bytes": 4050000})
+        s3.fail("slow-down", method="PUT", match=f"/t-0/{300:020}-")
+        for first, leader in (0, 2), (100, 1), (200, 2):
+            fill(cluster, first, first + 100)
+            elect(cluster, leader)
+        fill(cluster, 300, 410)
+        await_uploaded(cluster, 300)
+        set_config(cluster, "retention.bytes", "2500000")
+        until("it drops", lambda: starts(cluster[1].data, "t")[0] > 0)
+        time.sleep(1)  # five rounds of retention
+        assert starts(cluster[1].data, "t") == (100, 100, 300)
+
+
+def test_a_missing_object_that_no_replica_has_can_be_given_up(tiered, store):
+    one = tiered[1]
+    create_on(one, "t", [1], **KEPT)
+    fill(tiered, 0, 250)
+    await_uploaded(tiered, 200)
+    one.stop()
+    shutil.rmtree(one.data / "log/t-0")
+    (store / tiering.object_names(one.data, "t")[0]).unlink()
+    tiered.start(one)
+    until("the local start has risen",
+          lambda: starts(one.data, "t") == (0, 200, 200))
+    one.cli("cluster", "verify", status=1)
+    one.cli("cluster", "accept-loss", "t", "--yes")
+    until("it is lost", lambda: tiering.object_names(one.data, "t", 0, "lost"))
+
+
 def fall_behind(cluster, write):
     """Only broker 1 has the records of write(); then broker 3 must lead."""
     one, two, three = cluster
@@ -149,9 +185,12 @@ def test_the_others_keep_those_records_until_the_store_is_checked(
     with contextlib.ExitStack() as stack:
         fall_behind(tiered, write)
         fill(tiered, 200, 220)
-        tiered.start().wait_in_sync("t")
+        tiered.start()
+        until("it sees no store", lambda: "is away" in tiered[1].told())
+        assert "once it has checked the store" in tiered[3].told()
         assert starts(tiered[1].data, "t") == (0, 0, 200)
         assert tiered[1].on_disk("t")[0][0] == 0
+    tiered.wait_in_sync("t")
     await_offloaded(tiered[1].data, "t", 200)
     assert tiered.read("t") == numbered(220)
 

@@ -3,6 +3,7 @@ import contextlib
 import json
 import shutil
 import signal
+import time
 
 import confluent_kafka
 import pytest
@@ -174,6 +175,35 @@ def test_a_run_reads_the_store_or_says_why_not(node, store, folder):
         assert read(copy, "t") == before
 
 
+def test_a_run_keeps_its_records_while_the_store_is_away(node, store, folder):
+    fill(node)
+    backup(node, folder)
+    write(node, "t", *[BIG] * 10)
+    await_uploaded(node, 20)
+    with away(store):
+        until("it is away", lambda: "is away" in node.told())
+        assert "last copy" in run("backup", folder, "--data", node.data,
+                                  status=1).stderr
+        backup(node, folder.with_name("new"))
+    assert records.on_disk(folder / "log", "t")[0].base == 10
+
+
+@pytest.mark.slow
+def test_a_restore_warns_of_stored_records_that_have_expired(node, store):
+    create(node, KEPT | {"retention.ms": "20000"})
+    write(node, "t", *[BIG] * 15)
+    expiry = time.time() + 20
+    await_uploaded(node, 10)
+    await_copy(node, store)
+    node.stop()
+    until("the records expire", lambda: time.time() > expiry)
+    with Node(**{"tier.folder": str(store)}) as new:
+        assert "have passed the retention" in run(
+            "restore", "--from-tier", "--config", config_of(store), "--data",
+            new.data).stderr
+        assert len(read(new.start(), "t")) == 10
+
+
 def test_a_trim_passes_all_objects_during_a_run(node, store, folder):
     fill(node, 19)
     with halted_backup(node, folder) as slow:
@@ -326,9 +356,10 @@ def test_a_recovery_with_old_metadata_keeps_its_objects(node, store):
     create(node, TIERED)
     write(node, "t", b"first")
     await_offloaded(node.data, "t", 1)
-    old = copied(await_copy(node, store))
+    old = copied(await_copy(node, store)).rename(store.with_name("old"))
     write(node, "t", b"second")
     await_offloaded(node.data, "t", 2)
+    await_copy(node, store)
     node.stop()
     shutil.rmtree(node.data / "quorum")
     for path in node.data.glob("meta.db*"):
@@ -339,6 +370,7 @@ def test_a_recovery_with_old_metadata_keeps_its_objects(node, store):
     node.start()
     write(node, "t", b"third")
     assert read(node, "t") == [(0, b"first"), (2, b"third")]
+    assert "1 more object" in claim(node, status=2)
 
 
 def test_a_failed_copy_of_the_metadata_is_reported_and_repeated():

@@ -257,3 +257,25 @@ def test_a_store_that_refuses_is_named(shop):
     with shop.secure.connect(BOSS) as raw:
         assert STORE in str(calls.verb(raw, "records", topic="gone"))
     assert starts(shop.data, "gone") == (0, 20, 20)
+
+
+def test_an_older_program_gets_an_error_for_a_tiered_topic(shop):
+    socket = f"{shop.data}/admin.sock"
+    older = {"verb": "live.partitions", "views": True}
+    for topic in "cards", "few":
+        assert "too old" in calls.ask(socket, older | {"topic": topic})[-1][
+            "error"]
+
+
+def test_an_accepted_loss_is_audited(tmp_path):
+    store = tmp_path / "store"
+    with running(**folder_store(store)) as secure:
+        with secure.connect(BOSS) as raw:
+            calls.create(raw, "t", **TIERED)
+            write_even(raw, "t", 0, 1)
+        await_offloaded(secure.data, "t", 1)
+        next(store.glob("log/t-0/*")).unlink()
+        boss = secure.remote()
+        boss.run("cluster", "accept-loss", "t", "--yes", code=0)
+        until(lambda: boss.rows("select 1 from audit where principal = "
+                                "'User:boss' and reason like '%stored rec%'"))

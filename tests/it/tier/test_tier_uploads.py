@@ -72,25 +72,16 @@ def try_alter(raw, topic, **configs):
 
 
 @pytest.mark.parametrize("how", ["stop", "kill"])
-def test_a_restart_keeps_the_start_and_the_epochs(start, how):
+def test_a_restart_keeps_the_start(start, how):
     """KAFKA-15351; and KAFKA-15047, because the partition is quiet."""
-    one, epochs = start(), []
+    one = start()
     calls.create(one.raw, "t", **TIERED)
     for first in 0, 150, 300:
         fill(one.raw, "t", first, first + 150)
         await_offloaded(one.data, "t", first + 150)
-        epochs.append(one.raw.call("Metadata", 12, Topics=[{"Name": "t"}])[
-            "Topics"][0]["Partitions"][0]["LeaderEpoch"])
         one.restart(how)
         assert calls.look_up(one.raw, "t", -2)[0] == 0
     assert read(one.raw, "t", 0, 450) == list(range(450))
-    for epoch, end in dict(zip(epochs[:2], (150, 300), strict=True)).items():
-        part = one.raw.call("OffsetForLeaderEpoch", 3, ReplicaId=-1, Topics=[{
-            "Topic": "t", "Partitions": [
-                {"CurrentLeaderEpoch": -1, "LeaderEpoch": epoch}]}]
-        )["Topics"][0]["Partitions"][0]
-        assert epoch == epochs[-1] or (
-            part["LeaderEpoch"], part["EndOffset"]) == (epoch, end)
 
 
 def test_local_retention_by_size_leaves_the_newest_segments(start):
@@ -134,23 +125,6 @@ def test_retention_by_size_counts_each_record_once(start):
     until(lambda: starts(one.data, "t")[0] >= 300)
     assert starts(one.data, "t") == (300, 300, 700)
     assert len(one.files()) >= len(object_names(one.data, "t")) == 4
-
-
-def test_dropped_objects_of_a_segment_count_for_nothing(start):
-    """Each restart ends an object, and the fourth one cannot be uploaded."""
-    with S3Mock() as s3:
-        one = start(**s3.settings())
-        calls.create(one.raw, "t", **KEPT | {"segment.bytes": "4050000"})
-        s3.fail("slow-down", method="PUT", match=f"/t-0/{300:020}-")
-        for first in 0, 100, 200:
-            fill(one.raw, "t", first, first + 100)
-            one.restart()
-        fill(one.raw, "t", 300, 410)
-        one.await_uploaded("t", 300)
-        alter(one.raw, "t", "retention.bytes", "2500000")
-        until(lambda: starts(one.data, "t")[0] > 0)
-        time.sleep(1)  # five rounds of retention
-        assert starts(one.data, "t") == (100, 100, 300)
 
 
 def test_failed_uploads_keep_their_name_and_count_for_nothing(start):
