@@ -125,6 +125,9 @@ void replica_markers_written(struct replica *replica, enum err err)
 static void replica_append_refused(struct replica_append *append, enum err err)
 {
     replica_note_write_error(append->replica, err);
+    if (err == ERR_FULL) {
+        replica_want_retention(append->replica);
+    }
     if (err == ERR_CANCELLED) {
         append->base_offset = -1;
         err = ERR_NOT_LEADER_OR_FOLLOWER;

@@ -18,6 +18,9 @@ enum { RETAIN_PAUSE_MS = 25 };
 /* The log wants another round so soon if an obstacle has stopped a deletion. */
 enum { RETAIN_RETRY_MS = 1000 };
 
+/* From an append to the next round, if a tiered log can make room. */
+enum { RETAIN_ROOM_MS = 250 };
+
 /* Runs retention within delay_ms. */
 static void replica_retain_in(struct replica *replica, int64_t delay_ms)
 {
@@ -114,6 +117,9 @@ void replica_want_retention(struct replica *replica)
 {
     replica_want_shed(replica);
     replica_retain_in(replica, replica->retention_check_ms);
+    if (replica->tiered != NULL && replica->env->was_short) {
+        replica_retain_in(replica, RETAIN_ROOM_MS);
+    }
 }
 
 int64_t replica_compaction_limit(void *arg)

@@ -25,9 +25,9 @@ enum cache_state {
 };
 
 struct cache_entry {
-    enum cache_state state;
     int64_t bytes;
     int64_t touched_ms;
+    enum cache_state state;
     int32_t pins;     /* a pinned entry stays */
     struct list node; /* private */
 };

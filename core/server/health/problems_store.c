@@ -13,8 +13,8 @@ enum {
 };
 
 #define STORE_LOST_REMEDY                                                      \
-    "If the store is lost for good, switch tiering off for all topics, and "   \
-    "run `tidemark tier claim`"
+    "Only if the store is lost for good, give up its records: switch tiering " \
+    "off for all topics, and run `tidemark tier claim`"
 
 struct store_backlog problems_store_backlog(const struct controller *controller,
                                             const struct replicas *replicas)

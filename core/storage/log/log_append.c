@@ -147,6 +147,7 @@ static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
 
     env->free_bytes = MIN(MAX(share, (int64_t)bytes), room);
     env->free_until_ms = now_ms + LOG_ROOM_MS;
+    env->was_short = left < log_short_bytes(log);
     if (room >= wanted &&
         atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
         !volume_lacks_inodes(log->folder) &&

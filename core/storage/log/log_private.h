@@ -501,6 +501,12 @@ void log_drop_unreachable(struct log *log);
 /* After a sync: takes out the segments that have waited for it. */
 void log_drop_waiting(struct log *log);
 
+/* With less free space, tiered logs give up records that the store has. */
+static inline uint64_t log_short_bytes(const struct log *log)
+{
+    return 3 * (uint64_t)log->config.reserve_bytes;
+}
+
 /* log_tier.c; any thread. */
 struct log_object;
 struct log_objects;

@@ -44,6 +44,17 @@ int64_t log_space_for_copies(const struct log *log)
                                           : log_space_of_volume(log);
 }
 
+bool log_space_is_short(const struct log *log)
+{
+    return log->config.reserve_bytes > 0 &&
+           disk_free_bytes(log->env->disk, log->folder) < log_short_bytes(log);
+}
+
+void log_space_hurry(struct log *log)
+{
+    log->hurries_until_ms = env_now_ms(log->env) + LOG_SPACE_HURRY_MS;
+}
+
 /* Later records go to a new segment, so that they keep no old ones on disk. */
 static void log_space_end_segment(struct log *log)
 {
@@ -57,7 +68,7 @@ void log_space_note_trim(struct log *log, int64_t offset)
     }
     log->is_trimmed = true;
     if (offset > log->expired_end) { /* otherwise retention has asked for it */
-        log->hurries_until_ms = env_now_ms(log->env) + LOG_SPACE_HURRY_MS;
+        log_space_hurry(log);
     }
     if (offset > log_active(log)->base) {
         log_space_end_segment(log);
@@ -79,7 +90,7 @@ bool log_space_note_config(struct log *log, const struct log_config *config)
     if (!config->retain || (old->retain && !is_lower)) {
         return log_tiered_end(log) >= 0;
     }
-    log->hurries_until_ms = env_now_ms(log->env) + LOG_SPACE_HURRY_MS;
+    log_space_hurry(log);
     if (is_lower) {
         log_space_end_segment(log);
     }

@@ -23,13 +23,18 @@ int64_t log_space_of_volume(const struct log *log);
 /* Owner loop. The same, but without a limit if the log keeps no reserve. */
 int64_t log_space_for_copies(const struct log *log);
 
+/* Owner loop. Whether the volume will soon refuse records. */
+bool log_space_is_short(const struct log *log);
+
+/* Owner loop. Asks for space, so that dropped segments go at once. */
+void log_space_hurry(struct log *log);
 /* Owner loop, before log_raise_start(). */
 void log_space_note_trim(struct log *log, int64_t offset);
 /* Owner loop, before log_configure(). Returns whether the config lowers the
  * retention or switches it on, which should then run at once. For a tiered log,
  * any config does. */
 bool log_space_note_config(struct log *log, const struct log_config *config);
-/* Owner loop. Whether one of the two has asked for space a moment ago. */
+/* Owner loop. Whether one of these has asked for space a moment ago. */
 bool log_space_is_wanted(const struct log *log);
 /* Owner loop. How long the files of a segment stay, if it is dropped now. */
 int64_t log_space_delay_ms(const struct log *log);

@@ -4,10 +4,15 @@
 
 #include "base/mem.h"
 #include "storage/log/log_txn.h"
+#include "storage/log/log_space.h"
 #include "storage/log/retain_core.h"
 #include "storage/log/log_tier.h"
 
-enum { LOG_RETAIN_OBJECTS = 1024 }; /* that one round may find expired */
+enum {
+    LOG_RETAIN_OBJECTS = 1024, /* that one round may find expired */
+    LOG_ROOM_ROLL_BYTES_MIN =
+        1 << 20, /* a roll for room makes no smaller object */
+};
 
 static struct retain_segment log_describe_segment(struct log *log, uint32_t at,
                                                   int64_t wall_ms)
@@ -73,6 +78,20 @@ static bool log_roll_for_upload(struct log *log)
     return true;
 }
 
+/* Records that the store can serve give way to new ones: a segment in each
+ * round. Returns the count of segments that may go. */
+static uint32_t log_make_room(struct log *log)
+{
+    struct why why;
+
+    if (log->segment_count == 1 &&
+        (segment_bytes(log_active(log)) < LOG_ROOM_ROLL_BYTES_MIN ||
+         log_roll(log, &why))) {
+        return 0;
+    }
+    return 1;
+}
+
 static int64_t log_retain_local(struct log *log, struct retain_limits limits,
                                 int64_t wall_ms, struct retain_segment *list)
 {
@@ -91,6 +110,14 @@ static int64_t log_retain_local(struct log *log, struct retain_limits limits,
     if (count == all && !log_roll_for_upload(log)) {
         count--;
         next_ms = RETAIN_UNSAFE_MS;
+    }
+    if (log_space_is_short(log)) {
+        log_space_hurry(log);
+        count = count > 0 ? count : log_make_room(log);
+        next_ms = RETAIN_UNSAFE_MS;
+    } else if (all > 1 || list[0].bytes > 0) {
+        next_ms = MIN(next_ms,
+                      log->config.roll_pause_ms); /* others may fill the disk */
     }
     log->local_expired_end = count == 0 ? 0 : list[count - 1].end_offset;
     return next_ms;

@@ -24,6 +24,7 @@ struct report_summary {
     int64_t lacking;    /* partitions that lost records during the run */
     int64_t bytes;
     int64_t copied_bytes; /* by this run */
+    int64_t newest_ms;    /* of a restore from the store: its newest record */
     bool has_store;       /* of a restore: its cluster had one */
 };
 

@@ -106,18 +106,23 @@ static void tiered_note_topic(const struct topic *topic,
         const struct tier_partition *tier = topic->partitions[i].tier;
 
         empty += !tier_has_objects(tier);
-        summary->bytes += tier == NULL ? 0 : tier->bytes;
+        if (tier_has_objects(tier)) {
+            summary->bytes += tier->bytes;
+            summary->newest_ms = MAX(
+                summary->newest_ms,
+                tier_partition_at(tier, tier->objects.count - 1)->newest_at_ms);
+        }
     }
     summary->partitions += topic->partitions_count;
     summary->lacking += empty;
     if (empty == topic->partitions_count) {
         report->note(report->arg, false, topic->name.ptr,
-                     "the topic is empty, because the store has none of its "
-                     "records");
+                     "the topic is empty, because the store's copy of the "
+                     "metadata lists no uploaded records of it");
     } else if (empty > 0) {
         (void)why_set(&text, ERR_NONE,
-                      "the store has no records of %d of its %d partitions, so "
-                      "these are empty",
+                      "the store's copy of the metadata lists no records of %d "
+                      "of its %d partitions, so these are empty",
                       empty, topic->partitions_count);
         report->note(report->arg, false, topic->name.ptr, text.text);
     }

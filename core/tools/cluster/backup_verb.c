@@ -121,6 +121,10 @@ static void output_summary(const struct args *args, const char *verb,
            units_size_about(args->arena, summary->bytes),
            summary->began_ms == 0 ? " in the store" : ", as of ",
            summary->began_ms == 0 ? "" : print_time(summary->began_ms, time));
+    if (summary->newest_ms > 0) {
+        printf("The newest record is from %s.\n",
+               print_time(summary->newest_ms, time));
+    }
 }
 
 static void backup_read_limits(struct cli *cli, struct backup_options *options)
@@ -242,10 +246,12 @@ static const char *restore_verdict(const struct report_summary *summary)
     if (summary->began_ms == 0) {
         return "The store's metadata can be restored:";
     }
-    return summary->incomplete + summary->lacking == 0
-               ? "The backup is whole:"
-               : "The backup can be restored, but lacks records (see the "
-                 "notes):";
+    if (summary->incomplete + summary->lacking > 0) {
+        return "The backup can be restored, but lacks records (see the notes):";
+    }
+    return summary->has_store ? "The backup is whole, except for the store, "
+                                "which was not checked:"
+                              : "The backup is whole:";
 }
 
 /* Takes the store from the config, and the defaults of --data and --node-id.

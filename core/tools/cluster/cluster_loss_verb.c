@@ -389,7 +389,8 @@ static enum err loss_run(struct loss_request *loss)
     err = err ? err : loss_gather(loss);
     loss->asks_followers = true;
     err = err ? err : loss_gather(loss);
-    if (!err && loss->has_lost_objects) {
+    if (!err && (loss->has_lost_objects ||
+                 (loss->first == NULL && !loss->has_lost_work))) {
         err = loss_gather_objects(loss);
     }
     if (!err && loss->first == NULL && !loss->has_lost_work && !job->is_json) {

@@ -46,7 +46,8 @@ static void store_take_status(void *arg, const struct jsontree *row,
 struct str cluster_store_describe(struct cluster_view *view, bool is_json)
 {
     struct store_summary sum = {.view = view, .is_json = is_json};
-    int64_t objects = view->state.tier.objects_count;
+    int64_t objects =
+        view->state.tier.objects_count - view->state.tier.deleting.count;
     struct arena *arena = &view->arena;
 
     if (view->is_running && !view->is_stalled &&

@@ -83,8 +83,8 @@ def test_the_store_makes_lost_files_a_smaller_loss(new_cluster):
         told = one.cli("cluster", "verify", status=1).stdout
         assert "the store does" in told and "lost" not in told
         assert "accept-loss" not in one.cli("cluster", "status").stdout
-        assert "No offsets" in one.cli(
-            "cluster", "accept-loss", "t", "--force", "--yes").stdout
+        assert "may still exist" in one.cli(
+            "cluster", "accept-loss", "t", "--force", "--yes", status=1).stderr
         assert "not lost" in calls.ask(one.data / "admin.sock", {
             "verb": "cluster.accept_loss", "topic": "t", "partition": 0,
             "first_offset": 0, "last_offset": 9, "force": True})[-1]["error"]
@@ -119,3 +119,19 @@ def test_a_full_disk_names_the_waiting_uploads(new_cluster):
     volume.fill(but=RESERVE - 4096)
     until("the disk is full", lambda: "there wait for their upload" in one.cli(
         "cluster", "status", status=None).stdout)
+
+
+def test_a_disk_that_is_almost_full_gives_up_stored_records(new_cluster):
+    """Neither local retention nor its next check is due."""
+    cluster = start(new_cluster, 1, sharing=(1,))
+    (one,) = cluster
+    one.settings["storage.retention_check"] = "1h"
+    volume = Shared(one.disk, BYTES, one.folder / "taken")
+    one.spawn(**volume.start)
+    assert one.serves()
+    fill(cluster, "t", (1,), **{"remote.storage.enable": "true"})
+    volume.fill(but=RESERVE - 4096)
+    for _ in range(10):  # more than the broker writes between two looks
+        cluster.produce("t", [bytes(100_000)])
+    assert tiering.starts(one.data, "t")[1] > 0
+    assert cluster.read("t")[:COUNT] == ALL

@@ -144,6 +144,12 @@ def test_lost_objects_are_found_and_accepted_together(site):
     run(site, "cluster", "verify")
 
 
+def test_accept_loss_looks_for_objects_that_no_reader_has_missed(site):
+    offload(site, 1)[0].unlink()
+    run(site, "cluster", "accept-loss", "t", "--yes")
+    until(lambda: tiering.object_names(site.data, "t", state="lost"))
+
+
 def test_an_object_with_a_local_copy_is_not_a_loss(site):
     declare(site, f"{ON}, ['segment.bytes'] = {1 << 20}")
     site.apply()

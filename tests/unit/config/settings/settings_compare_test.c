@@ -4,6 +4,7 @@
 #include "config/settings/settings_private.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static struct settings *load(const char *const *sets, size_t count)
 {
@@ -109,7 +110,9 @@ static void a_temporary_broker_has_no_store(void **state)
     fixture_folder(folder);
     input.config_path = path = mem_printf("%s/config.lua", folder);
     file = fopen(path, "w");
-    assert_non_null(file);
+    if (file == NULL) {
+        abort();
+    }
     fputs("tier = { folder = 'tier' }", file);
     fclose(file);
     for (int i = 0; i < 2; i++) {
