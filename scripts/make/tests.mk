@@ -96,7 +96,7 @@ $(LOADS): $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
 	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka -pthread
 
 # Calls the object store for tests/it/tier.
-STORE_DRIVER := $(OUT)/tier/store_driver
+STORE_DRIVER := $(patsubst tests/it/%.c,$(OUT)/%,$(wildcard tests/it/tier/store_driver.c))
 $(OBJ)/tests/it/tier/store_driver.o: | $(GEN_HEADERS)
 $(STORE_DRIVER): $(OBJ)/tests/it/tier/store_driver.o $(OUT)/lib/io/store.a $(OUT)/lib/base.a $(OUT)/linked
 	$(call link)

@@ -133,9 +133,13 @@ static enum err place_answer(struct place_topic *into,
         enum err err = client_error(part->error_code);
 
         if (err) {
-            failed = why_set(why, err, "partition \"%.*s-%" PRId32 "\": %s",
-                             STR_ARG(topic->name), part->partition_index,
-                             err_text(err));
+            failed =
+                why_set(why, err, "partition \"%.*s-%" PRId32 "\": %s",
+                        STR_ARG(topic->name), part->partition_index,
+                        err == ERR_KAFKA_STORAGE_ERROR
+                            ? "the broker cannot read its disk, or the store "
+                              "of tiered storage; see `tidemark cluster status`"
+                            : err_text(err));
             continue;
         }
         into->is_view = part->is_view;

@@ -53,6 +53,7 @@ PREVIEWED = {
     "it discards only records that were never committed": "transaction abort",
     "it lists the versions, whose records stay readable": "schema rollback",
     "it compares the copy with its source": "mirror promote",
+    "it checks the store's objects, and deletes none": "tier claim",
     "it only appends, and leaves the dead letters": "dlq replay",
 }
 HARMLESS = {

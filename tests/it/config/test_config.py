@@ -209,6 +209,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     (tmp_path / "my-plugins/split.lua").write_text(
         "return { api = 1, on_record = function() end }")
     *view, absent = examples["Views"]
+    tiered = '["remote.storage.enable"] = true'  # not beside compaction
+    examples["Topic configs"].remove(tiered)
     *placing, keep = examples["Partitioners"][:4]
     narrow = [line.removeprefix("narrow = {").removesuffix("}")
               for line in examples["Partitioners"][4:]]
@@ -231,6 +233,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  'redact', mask = {{ 'a' }}, {join(examples['Serializers'])} }} }} }},",
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",
         "topics.orders = {}",
+        f"topics.tiered = {{ config = {{ {tiered} }} }}",
+        "tier = { folder = '.' }",
         f"mirrors.a = {{ {join(mirror[:9])} }}",
         f"mirrors.b = {{ {join(mirror[:2])}, {mirror[9]},",
         f"  tls = {{ {join(mirror[10:])} }} }}",

@@ -12,6 +12,7 @@ from applying import ANY_OPTIONS, PLUGINS, Site, all_configs
 from commands import run
 from config_calls import alter
 from proxy import Proxy
+from tiering import folder_store
 
 pytestmark = pytest.mark.ours
 
@@ -58,7 +59,8 @@ groups = { ['a "b"*'] = { assignor = { 'deal', allow_unassigned = true } },
 @pytest.fixture
 def site(tmp_path, start_broker):
     (tmp_path / "site").mkdir()
-    return Site(tmp_path / "site", start_broker())
+    return Site(tmp_path / "site",
+                start_broker(**folder_store(tmp_path / "store")))
 
 
 def good(folder, *args):
@@ -109,7 +111,7 @@ def test_an_export_has_an_empty_plan_and_copies_the_cluster(
     assert (done.stdout.splitlines()[1:], done.stderr) == (
         ["Nothing to do."], "")
 
-    other = start_broker().dir()
+    other = start_broker(**folder_store(tmp_path / "other")).dir()
     good(tmp_path, "apply", "--yes", "--data", other)
     good(tmp_path, "plan", "--data", other)
 

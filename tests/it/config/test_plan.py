@@ -54,10 +54,12 @@ def test_what_the_file_says_in_its_own_way_is_no_difference(cluster):
               "  ['retention.ms'] = '7d', ['segment.bytes'] = '64MiB',\n"
               "  ['cleanup.policy'] = { 'compact', 'delete' } } }")
     views = "views = { config = { ['flush.ms'] = 1000 } }"
-    with cluster.start(f"topics = {{ {orders}, {views}, {all_configs()} }}\n"):
+    store = "tier = { folder = '.' }\n"
+    with cluster.start(
+            f"topics = {{ {orders}, {views}, {all_configs()} }}\n{store}"):
         assert cluster.plan(code=NOTHING) == ["Nothing to do."]
         cluster.write(f"topics = {{ {all_configs()}, {views} }}\n"
-                      f"topics.{orders}\n")
+                      f"topics.{orders}\n{store}")
         assert cluster.plan(code=NOTHING) == ["Nothing to do."]
         cluster.broker.restart()
         assert cluster.plan(code=NOTHING) == ["Nothing to do."]

@@ -502,8 +502,9 @@ def test_without_apt_pkg_config_names_the_missing_libraries(tree):
     install("0.15.0", "raft")
     said = tree.run("scripts/deps", code=1)
     assert re.findall(r"the (?:library|program) (\w+)", said) == [
-        "libzstd", "snappy"]
+        "libzstd", "snappy", "libcurl"]
     install("1.5", "snappy", "libzstd")
+    install("7.88.1", "libcurl")
     said = tree.run("scripts/deps", code=1)
     assert "no version >= 0.22.1" in said and "building 0.22.1" in said
     install("0.22.1", "raft")

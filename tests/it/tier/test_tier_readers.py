@@ -204,6 +204,14 @@ def test_consume_says_that_it_waits(shared, how):
         assert process.returncode == 0
 
 
+def test_a_search_by_time_names_the_store(shared):
+    shared.create("sought", [b"a"])
+    with away(shared.store), shared.running(
+            "consume", "--from", "2020-01-01", "sought") as (process, told):
+        assert process.wait(timeout=100) == 1
+        assert "store of tiered storage" in told()
+
+
 def test_pipelines_wait_for_the_store(site):
     topics = (f"topics = {{ orders = {{ {LUA_TIERED} }}, payments = {{}}, "
               "paid = {}, unpaid = {}, out = {} }\n")

@@ -233,9 +233,9 @@ static void a_topic_is_asked_for_alone_and_once(void **state)
     check(w,
           "select sum(lag), max(end_offset) from lag where group_id = 'mail'",
           "1|2\n");
-    assert_string_equal(
-        w->asked, SYNC
-        "{\"verb\":\"live.partitions\",\"views\":true,\"topic\":\"users\"}\n");
+    assert_string_equal(w->asked,
+                        SYNC "{\"verb\":\"live.partitions\",\"views\":true,"
+                             "\"tiers\":true,\"topic\":\"users\"}\n");
 }
 
 static void many_topics_are_asked_for_together(void **state)
@@ -254,8 +254,9 @@ static void many_topics_are_asked_for_together(void **state)
         count++;
     }
     assert_in_range(count, 3, 8);
-    assert_non_null(
-        strstr(w->asked, "{\"verb\":\"live.partitions\",\"views\":true}\n"));
+    assert_non_null(strstr(
+        w->asked,
+        "{\"verb\":\"live.partitions\",\"views\":true,\"tiers\":true}\n"));
 }
 
 /* A group that commits while the query runs: its offset is above the end that
