@@ -7,7 +7,7 @@
 enum {
     TIER_READERS = 12,
     TIER_WRITERS = 4,
-    TIER_TROUBLE_MS = 60000, /* so long the status shows a failure */
+    TIER_TROUBLE_MS = 60000, /* how long the status shows a failure */
     TIER_PAUSE_MS_MIN = 100,
     TIER_PAUSE_MS_MAX = 10000,
 };

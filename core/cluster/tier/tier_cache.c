@@ -1,5 +1,5 @@
-/* tier_cache.c - the trailers and blocks in memory, and those who wait for
- * them.
+/* tier_cache.c - the trailers and blocks in memory, and the reads that wait
+ * for them.
  *
  * Readers on any thread look entries up under one lock. Loads end on the
  * control loop, which wakes the fetches and jobs of the partition. */
@@ -14,7 +14,7 @@
 
 enum {
     TIER_TICK_MS = 1000,
-    TIER_FAILURE_MS = 1000, /* so long readers get the error of a load */
+    TIER_FAILURE_MS = 1000, /* how long readers get the error of a load */
     /* A block counts as at least so large, which bounds the open files. */
     TIER_BLOCK_BYTES_MIN = 256 << 10,
     TIER_TRAILERS_BYTES_MIN = 1 << 20,

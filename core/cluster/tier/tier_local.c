@@ -13,7 +13,7 @@ struct tier_check {
     struct tier *tier;
     struct store_job job;
     struct owner own;
-    int64_t lowest_start; /* no replica loses an object that ends by here */
+    int64_t lowest_start; /* objects below it have no local copy to keep */
     const struct tier_object *objects[WISH_OBJECTS_MAX];
     int32_t count;
     int32_t good_count;

@@ -1,11 +1,11 @@
-/* wish_core.h - what a leader wants done for a tiered partition, and which part
- * of that is due. Pure. */
+/* wish_core.h - the uploads and the local start that a leader asks for, and
+ * which of them are due. Pure. */
 #ifndef TIER_WISH_CORE_H
 #define TIER_WISH_CORE_H
 
 #include "metadata/model/topic_core.h"
 
-/* A raise_local checks so many objects at most. */
+/* A raise_local checks at most this many objects. */
 enum { WISH_OBJECTS_MAX = 64 };
 
 /* An offset of 0 asks for nothing. */

@@ -127,7 +127,7 @@ struct env {
      * one of them asks the disk again. */
     int64_t free_bytes;
     int64_t free_until_ms;
-    bool was_short; /* of space, when one last asked */
+    bool was_short; /* the disk was almost full at that last check */
 };
 
 /* Monotonic milliseconds, as of the beginning of this turn. */

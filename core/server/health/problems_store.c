@@ -8,7 +8,7 @@
 #include "storage/log/log_tier.h"
 
 enum {
-    STORE_STRANGER_MS = 10000, /* a new broker has so long to read `owner` */
+    STORE_STRANGER_MS = 10000, /* the time for a new broker to read `owner` */
     STORE_OBJECTS_WARNED = TIER_OBJECTS_MAX / 5 * 4,
 };
 

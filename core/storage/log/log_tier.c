@@ -1,4 +1,4 @@
-/* log_tier.c - a log's two starts, and what its objects say about the rest. */
+/* log_tier.c - a log's two starts, and answers that come from its objects. */
 #include "storage/log/log_tier.h"
 
 #include "storage/log/log_private.h"

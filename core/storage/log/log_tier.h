@@ -91,7 +91,7 @@ int64_t log_upload_end(const struct log *log);
 /* Owner loop, after log_retain(), which leaves a tiered log's expired records
  * alone. Sets log_expired_end(), and returns as log_retain() does. */
 int64_t log_retain_tiers(struct log *log, int64_t wall_ms);
-/* Owner loop. The local start that it wanted the last time; 0: none. It
+/* Owner loop. The local start that log_retain_tiers() last chose; 0: none. It
  * may lie above log_tiered_end(). */
 int64_t log_local_expired_end(const struct log *log);
 /* Any loop, within one turn. About the bytes of closed segments above

@@ -10,8 +10,8 @@
 
 enum {
     LOG_RETAIN_OBJECTS = 1024, /* that one round may find expired */
-    LOG_ROOM_ROLL_BYTES_MIN =
-        1 << 20, /* a roll for room makes no smaller object */
+    /* A full disk does not close a smaller segment, to avoid tiny objects. */
+    LOG_ROOM_ROLL_BYTES_MIN = 1 << 20,
 };
 
 static struct retain_segment log_describe_segment(struct log *log, uint32_t at,
@@ -78,8 +78,8 @@ static bool log_roll_for_upload(struct log *log)
     return true;
 }
 
-/* Records that the store can serve give way to new ones: a segment in each
- * round. Returns the count of segments that may go. */
+/* Chooses the oldest segment, and closes it if it is the active one. Returns
+ * the count of segments that may be deleted after their upload. */
 static uint32_t log_make_room(struct log *log)
 {
     struct why why;
@@ -116,8 +116,8 @@ static int64_t log_retain_local(struct log *log, struct retain_limits limits,
         count = count > 0 ? count : log_make_room(log);
         next_ms = RETAIN_UNSAFE_MS;
     } else if (all > 1 || list[0].bytes > 0) {
-        next_ms = MIN(next_ms,
-                      log->config.roll_pause_ms); /* others may fill the disk */
+        /* Other logs may fill the disk while this one is idle. */
+        next_ms = MIN(next_ms, log->config.roll_pause_ms);
     }
     log->local_expired_end = count == 0 ? 0 : list[count - 1].end_offset;
     return next_ms;
@@ -148,7 +148,7 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms)
     next_ms = MIN(next_ms, log_retain_local(log, limits, wall_ms, list));
     mem_free(list);
     if (next_ms <= RETAIN_UNSAFE_MS && log_flushed_end(log) < log->end_offset) {
-        log_flush(log); /* with flush = "async" perhaps nobody else does */
+        log_flush(log); /* flush = "async" may never sync it otherwise */
     }
     return next_ms;
 }
