@@ -35,6 +35,8 @@ TIERED = {"remote.storage.enable": "true", "segment.bytes": str(64 * MIB)}
 
 def serve_s3(pipe: multiprocessing.connection.Connection) -> None:
     os.sched_setaffinity(0, {int(brokers.CLIENT_CPU)})
+    # A real store takes no time from the clients.
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     with tempfile.TemporaryDirectory(dir=TMP) as folder, S3Mock(folder) as s3:
         pipe.send(s3.settings())
         while (order := pipe.recv()) != "end":

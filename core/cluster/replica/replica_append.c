@@ -126,7 +126,7 @@ static void replica_append_refused(struct replica_append *append, enum err err)
 {
     replica_note_write_error(append->replica, err);
     if (err == ERR_FULL) {
-        replica_want_retention(append->replica);
+        replica_want_room(append->replica);
     }
     if (err == ERR_CANCELLED) {
         append->base_offset = -1;
@@ -308,6 +308,7 @@ static void replica_append_mirrored(struct env_task *task)
     if (!err && append->bytes > 0 &&
         !replica_room_admits(replica,
                              MIN(append->bytes, MIRRORED_STEP_BYTES))) {
+        replica_want_room(replica);
         replica_append_finish(append, ERR_FULL);
         log_unpin(replica->log);
         return;

@@ -266,6 +266,8 @@ bool replica_follow_objects(struct replica *replica,
  * begins again behind them. Returns whether it did. */
 bool replica_skip_objects(struct replica *replica,
                           const struct tier_partition *objects);
+/* Tiering is off, and the objects are gone. */
+void replica_end_tiering(struct replica *replica);
 /* Once it leads: ends the transactions whose markers it has lost with them. */
 void replica_end_spans(struct replica *replica,
                        const struct tier_partition *objects);
@@ -279,5 +281,7 @@ int64_t replica_compaction_limit(void *arg);
 void replica_continue_retention(struct replica *replica, int64_t pause_ms);
 /* The log has grown: retention looks at it within retention_check_ms. */
 void replica_want_retention(struct replica *replica);
+/* The disk lacks room: a tiered log soon gives up stored records. */
+void replica_want_room(struct replica *replica);
 
 #endif

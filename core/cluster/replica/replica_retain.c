@@ -5,6 +5,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/controller/controller.h"
+#include "cluster/replica/replica_room.h"
 #include "storage/log/log_txn.h"
 #include "storage/log/log_expiry.h"
 #include "storage/log/log_space.h"
@@ -52,7 +53,8 @@ static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
 
     log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
     due = log_retain(replica->log, wall_ms);
-    tiers_due = log_retain_tiers(replica->log, wall_ms);
+    tiers_due = log_retain_tiers(replica->log, wall_ms,
+                                 replica_room_is_awaited(replica));
     (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
     return MIN(due, tiers_due);
 }
@@ -113,12 +115,19 @@ static void replica_shed(struct env_timer *timer)
     replica_want_shed(replica);
 }
 
+void replica_want_room(struct replica *replica)
+{
+    if (replica->tiered != NULL && replica_is_open(replica)) {
+        replica_retain_in(replica, RETAIN_ROOM_MS);
+    }
+}
+
 void replica_want_retention(struct replica *replica)
 {
     replica_want_shed(replica);
     replica_retain_in(replica, replica->retention_check_ms);
-    if (replica->tiered != NULL && replica->env->was_short) {
-        replica_retain_in(replica, RETAIN_ROOM_MS);
+    if (replica->env->was_short) {
+        replica_want_room(replica);
     }
 }
 

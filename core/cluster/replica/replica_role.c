@@ -290,6 +290,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
             replica_continue_retention(replica, 0);
             wakeup_signal(replica->traffic);
         }
+        if (history_start >= 0 && partition->tier == NULL) {
+            replica_end_tiering(replica);
+        }
     }
     log_allow_purging(replica->log,
                       partition != NULL &&

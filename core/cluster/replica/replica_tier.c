@@ -28,6 +28,16 @@ bool replica_follow_objects(struct replica *replica,
     return replica->tiered != NULL && tier_log_update(replica->tiered, objects);
 }
 
+/* A leader that has skipped stored records cannot serve them any more. Replicas
+ * with older records could not join it until the start rises. */
+void replica_end_tiering(struct replica *replica)
+{
+    if (replica->core.role == REPLICA_LEADER) {
+        replica->core.ordered_start =
+            MAX(replica->core.ordered_start, log_local_start(replica->log));
+    }
+}
+
 static int32_t replica_own_epoch_of(const void *log, int64_t offset)
 {
     return epochs_of(log_epochs(log), offset);

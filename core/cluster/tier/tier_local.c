@@ -42,6 +42,7 @@ static void local_raised(struct duty *duty)
 static void local_check_run(struct store_job *job, struct store_client *client)
 {
     struct tier_check *check = container_of(job, struct tier_check, job);
+    struct store_failure failure;
 
     if (tier_ask_owner(check->tier, client, &check->own, &check->failure) !=
         TIER_OWNED) {
@@ -62,8 +63,9 @@ static void local_check_run(struct store_job *job, struct store_client *client)
         check->good_count += check->err == ERR_NONE;
     }
     if (check->err == ERR_DAMAGED && check->good_count == 0 &&
-        tier_ask_owner(check->tier, client, &check->own, &check->failure) !=
+        tier_ask_owner(check->tier, client, &check->own, &failure) !=
             TIER_OWNED) {
+        check->failure = failure;
         check->err = ERR_DISK; /* the store has gone away just now */
     }
 }

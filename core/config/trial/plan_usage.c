@@ -317,11 +317,14 @@ static void usage_count_copies(struct plan_item *item,
                   bytes * MAX(plan_item_drops_replicas(item) ? -more : more, 0);
 }
 
+/* A leader that has skipped stored records begins above the agreed start. */
 static int64_t usage_local_start(const struct topic_partition *p,
-                                 const struct look_partition *log)
+                                 const struct look_partition *log,
+                                 const struct jsontree *row)
 {
-    return p->tier == NULL ? log->start
-                           : MAX(log->start, MIN(p->start.offset, log->end));
+    int64_t start = MAX(p->start.offset, jsontree_number(row, "local_start"));
+
+    return p->tier == NULL ? log->start : MAX(log->start, MIN(start, log->end));
 }
 
 /* A row of live.partitions. */
@@ -362,7 +365,7 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
         used->partitions[index].stable_end = used->partitions[index].end;
     }
     used->partitions[index].local_start = usage_local_start(
-        &used->topic->partitions[index], &used->partitions[index]);
+        &used->topic->partitions[index], &used->partitions[index], row);
     used->partitions[index].nearest =
         usage_has_own_copy(usage, used->topic, index)
             ? usage_find_disk(usage, usage->look->broker_id)

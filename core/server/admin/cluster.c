@@ -210,7 +210,8 @@ static void cluster_accept_lost_objects(struct admin_call *call)
          object->end_offset - 1 <= last &&
          out->objects_count < CLUSTER_LOST_OBJECTS_MAX;
          at++) {
-        if (!problems_is_only_copy(state, call->options->repair, object)) {
+        if (!problems_is_only_copy(state, call->options->replicas,
+                                   call->options->repair, object)) {
             admin_fail(call,
                        "the disks still have offset %lld, so it is not lost",
                        (long long)object->end_offset - 1);

@@ -35,7 +35,8 @@ static void objects_write(struct tier_verify *verify,
     ADMIN_ROW(call, JSON_NUMBER("last_offset", damage->object->end_offset - 1),
               JSON_BOOL("lost", problems_is_only_copy(
                                     controller_state(options->controller),
-                                    options->repair, damage->object)),
+                                    options->replicas, options->repair,
+                                    damage->object)),
               JSON_WORD("text", damage->failure.why.text));
 }
 

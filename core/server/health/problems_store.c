@@ -57,6 +57,7 @@ static void store_note_overlap(void *arg, const struct repair_finding *finding)
 }
 
 bool problems_is_only_copy(const struct state *state,
+                           const struct replicas *replicas,
                            const struct repair *repair,
                            const struct tier_object *object)
 {
@@ -64,17 +65,24 @@ bool problems_is_only_copy(const struct state *state,
         topics_find_id(&state->topics, object->topic_id);
     const struct topic_partition *p =
         topic == NULL ? NULL : &topic->partitions[object->partition];
+    struct replica *replica =
+        replicas_find(replicas, object->topic_id, object->partition);
     struct store_overlap overlap = {.object = object};
+    int64_t local_start;
 
     if (p == NULL || p->tier == NULL) {
         return false;
     }
+    local_start =
+        replica != NULL && replica_leads(replica)
+            ? MAX(log_local_start(replica_log(replica)), p->start.offset)
+            : p->start.offset;
     if (repair != NULL) {
         repair_list_partition(repair, object->topic_id, object->partition,
                               store_note_overlap, &overlap);
     }
     return overlap.is_lost ||
-           MAX(object->first_offset, p->tier->log_start) < p->start.offset;
+           MAX(object->first_offset, p->tier->log_start) < local_start;
 }
 
 static void store_add(struct problems *problems, const char *cause,
@@ -226,8 +234,9 @@ static void store_note_damage(void *arg, const struct tier_damage *damage)
     const struct problems_options *options = all->problems->options;
     const struct tier_object *object = damage->object;
     struct arena *arena = all->problems->arena;
-    bool is_lost = problems_is_only_copy(controller_state(options->controller),
-                                         options->repair, object);
+    bool is_lost =
+        problems_is_only_copy(controller_state(options->controller),
+                              options->replicas, options->repair, object);
     struct str key = arena_printf(arena, "%d %d %s", is_lost,
                                   (int)object->partition, object->topic);
     struct store_damage *sum = map_find(&all->found, key);
@@ -252,8 +261,23 @@ static void store_note_damage(void *arg, const struct tier_damage *damage)
     sum->count++;
 }
 
+/* Whether replicas outside the in-sync set may have some of the offsets. */
+static bool store_has_other_copies(const struct state *state,
+                                   const struct problem *problem)
+{
+    const struct topic *topic = topics_find(&state->topics, problem->topic);
+    const struct topic_partition *p =
+        topic == NULL || problem->partition >= topic->partitions_count
+            ? NULL
+            : &topic->partitions[problem->partition];
+
+    return p != NULL && p->isr_count < p->replicas_count &&
+           problem->to > p->start.offset;
+}
+
 static void store_check_objects(struct problems *problems)
 {
+    const struct state *state = controller_state(problems->options->controller);
     struct store_damages all = {.problems = problems};
     struct arena *arena = problems->arena;
 
@@ -273,12 +297,17 @@ static void store_check_objects(struct problems *problems)
             at->count == 1 ? "" : "for example, ", at->example.ptr);
         p->remedy =
             p->is_fatal
-                ? arena_printf(arena,
-                               "if you have copies or older versions of the "
-                               "objects, put them back and run `tidemark "
-                               "cluster verify %s`; otherwise run `tidemark "
-                               "cluster accept-loss %s`",
-                               p->topic.ptr, p->topic.ptr)
+                ? arena_printf(
+                      arena,
+                      "if you have copies or older versions of the "
+                      "objects, put them back and run `tidemark "
+                      "cluster verify %s`; otherwise run `tidemark "
+                      "cluster accept-loss %s`%s",
+                      p->topic.ptr, p->topic.ptr,
+                      store_has_other_copies(state, p)
+                          ? ". Replicas that are out of sync may still have "
+                            "them, so copy their folders first"
+                          : "")
                 : STR_LIT("find out what changes the store, such as a "
                           "lifecycle rule; the leader uploads a missing object "
                           "again before it frees the disks");

@@ -18,9 +18,10 @@ struct store_backlog {
 struct store_backlog problems_store_backlog(const struct controller *controller,
                                             const struct replicas *replicas);
 
-/* Whether no disk has all records of a stored object. Otherwise the leader can
- * upload it again. repair: may be NULL. */
+/* Whether the leader lacks records of a stored object. Otherwise it can upload
+ * the object again. repair: may be NULL. */
 bool problems_is_only_copy(const struct state *state,
+                           const struct replicas *replicas,
                            const struct repair *repair,
                            const struct tier_object *object);
 

@@ -78,18 +78,25 @@ static bool log_roll_for_upload(struct log *log)
     return true;
 }
 
-/* Chooses the oldest segment, and closes it if it is the active one. Returns
- * the count of segments that may be deleted after their upload. */
-static uint32_t log_make_room(struct log *log)
+/* Gives up at least the oldest segment, and closes it if it is the active one.
+ * The local start rises only to the end of an object, and a former leader's
+ * objects end elsewhere than this log's segments. */
+static void log_make_room(struct log *log)
 {
+    struct log_object object;
     struct why why;
 
+    log_space_hurry(log);
     if (log->segment_count == 1 &&
         (segment_bytes(log_active(log)) < LOG_ROOM_ROLL_BYTES_MIN ||
          log_roll(log, &why))) {
-        return 0;
+        return;
     }
-    return 1;
+    log->local_expired_end =
+        MAX(log->local_expired_end, log_segment_end(log, 0));
+    if (log_find_object(log, log->local_expired_end - 1, &object)) {
+        log->local_expired_end = object.end_offset;
+    }
 }
 
 static int64_t log_retain_local(struct log *log, struct retain_limits limits,
@@ -111,11 +118,7 @@ static int64_t log_retain_local(struct log *log, struct retain_limits limits,
         count--;
         next_ms = RETAIN_UNSAFE_MS;
     }
-    if (log_space_is_short(log)) {
-        log_space_hurry(log);
-        count = count > 0 ? count : log_make_room(log);
-        next_ms = RETAIN_UNSAFE_MS;
-    } else if (all > 1 || list[0].bytes > 0) {
+    if (all > 1 || list[0].bytes > 0) {
         /* Other logs may fill the disk while this one is idle. */
         next_ms = MIN(next_ms, log->config.roll_pause_ms);
     }
@@ -123,7 +126,7 @@ static int64_t log_retain_local(struct log *log, struct retain_limits limits,
     return next_ms;
 }
 
-int64_t log_retain_tiers(struct log *log, int64_t wall_ms)
+int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool awaits_room)
 {
     struct retain_limits limits = {
         .retention_ms = log->config.retention_ms,
@@ -147,6 +150,10 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms)
     log->expired_end = count == 0 ? 0 : list[count - 1].end_offset;
     next_ms = MIN(next_ms, log_retain_local(log, limits, wall_ms, list));
     mem_free(list);
+    if (awaits_room || log_space_is_short(log)) {
+        log_make_room(log);
+        next_ms = MIN(next_ms, (int64_t)RETAIN_UNSAFE_MS);
+    }
     if (next_ms <= RETAIN_UNSAFE_MS && log_flushed_end(log) < log->end_offset) {
         log_flush(log); /* flush = "async" may never sync it otherwise */
     }

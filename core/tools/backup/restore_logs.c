@@ -192,9 +192,12 @@ static void restorer_report_expired(struct restorer *r)
             &arena,
             "%s of records have passed the retention of %s since the backup, "
             "so the broker will delete them: to keep them, raise retention.ms "
-            "within 5 minutes of its start (storage.retention_check)",
+            "within 5 minutes of its start (storage.retention_check)%s",
             units_size_about(&arena, r->expired_bytes),
-            units_duration_readable(&arena, r->topic->settings.retention_ms))
+            units_duration_readable(&arena, r->topic->settings.retention_ms),
+            r->topic->settings.is_tiered ? ", before `tidemark tier claim` and "
+                                           "any other change of its config"
+                                         : "")
             .ptr);
     arena_reset(&arena);
 }

@@ -43,6 +43,30 @@ static void store_take_status(void *arg, const struct jsontree *row,
     }
 }
 
+static const char *store_describe_pauses(struct cluster_view *view)
+{
+    const struct topic *first = NULL;
+    struct topic *topic;
+    int count = 0;
+
+    for (size_t at = 0; topics_next(&view->state.topics, &at, &topic);) {
+        if (topic->settings.is_tiered && topic->settings.pauses_uploads &&
+            !topic->is_lanes && !topic_is_view(topic)) {
+            first = count++ == 0 ? topic : first;
+        }
+    }
+    return first == NULL
+               ? ""
+               : arena_printf(
+                     &view->arena, "; remote.log.copy.disable pauses %s%s",
+                     first->name.ptr,
+                     count == 1
+                         ? ""
+                         : arena_printf(&view->arena, " and %d more", count - 1)
+                               .ptr)
+                     .ptr;
+}
+
 struct str cluster_store_describe(struct cluster_view *view, bool is_json)
 {
     struct store_summary sum = {.view = view, .is_json = is_json};
@@ -59,11 +83,12 @@ struct str cluster_store_describe(struct cluster_view *view, bool is_json)
         return STR_NULL;
     }
     return arena_printf(
-        arena, "store %s: %s, %s object%s, %s wait for their upload",
+        arena, "store %s: %s, %s object%s, %s wait for their upload%s",
         sum.address.ptr,
         sum.differs ? "not the same for all brokers" : sum.standing.ptr,
         print_number(arena, objects).ptr, objects == 1 ? "" : "s",
-        units_size_about(arena, sum.waiting_bytes));
+        units_size_about(arena, sum.waiting_bytes),
+        store_describe_pauses(view));
 }
 
 struct store_walk {

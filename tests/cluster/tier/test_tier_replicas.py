@@ -255,3 +255,36 @@ def test_another_leader_uploads_a_missing_object_again(tiered, store):
     for node in two, three:
         await_offloaded(node.data, "t", 350)
     assert path.read_bytes() == whole
+
+
+def lose_an_object_that_the_leader_lacks(cluster, store):
+    def write():
+        fill(cluster, 50, 250)
+        await_uploaded(cluster, 200)
+        (store / tiering.object_names(cluster[1].data, "t")[0]).unlink()
+    fall_behind(cluster, write)
+    fill(cluster, 200, 220)
+    cluster.start()
+    until("it is reported", lambda: "out of sync may still have them" in
+          cluster[2].cli("cluster", "status", status=None).stdout)
+    assert "is missing; see" in cluster[3].told()
+    assert cluster[1].on_disk("t")[0][0] == 0
+
+
+def test_a_missing_object_that_the_leader_lacks_can_be_given_up(tiered, store):
+    lose_an_object_that_the_leader_lacks(tiered, store)
+    tiered[2].cli("cluster", "accept-loss", "t", "--yes")
+    tiered.wait_in_sync("t")
+    assert tiered.read("t") == numbered(220)[100:]
+
+
+def test_switching_off_trims_to_the_start_of_that_leader(tiered, store):
+    lose_an_object_that_the_leader_lacks(tiered, store)
+    set_config(tiered, "min.insync.replicas", "2")
+    words = ("topic", "alter", "t", "--server", tiered[2].bootstrap,
+             "--config", "remote.storage.enable=false",
+             "--config", "remote.log.delete.on.disable=true")
+    assert "delete 200 records" in tiered[2].cli(*words, "--dry-run").stderr
+    tiered[2].cli(*words, "--yes")
+    tiered.wait_in_sync("t")
+    assert tiered.read("t", offset=200) == numbered(220)[200:]

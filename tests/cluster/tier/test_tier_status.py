@@ -4,9 +4,12 @@ import os
 import shutil
 
 import calls
+import mirrors
 import tiering
 from cluster import until
+from config_calls import alter
 from damage import ALL, COUNT, fill, flip, problems, restart
+from placing import create_on, moves, reassign
 from reports import rows
 from sick_disks import stepped_back
 from volumes import BYTES, RESERVE, Shared
@@ -135,3 +138,54 @@ def test_a_disk_that_is_almost_full_gives_up_stored_records(new_cluster):
         cluster.produce("t", [bytes(100_000)])
     assert tiering.starts(one.data, "t")[1] > 0
     assert cluster.read("t")[:COUNT] == ALL
+
+
+def test_a_new_leader_makes_room_with_objects_of_another_size(new_cluster):
+    """The first object ends behind the new leader's first segment."""
+    cluster = start(new_cluster, 2, sharing=(1, 2))
+    one, two = cluster
+    volume = Shared(two.disk, BYTES, two.folder / "taken")
+    two.spawn(**volume.start)
+    cluster.start(one)
+    assert two.serves()
+    create_on(one, "t", [1], **{"remote.storage.enable": "true",
+                                "segment.bytes": 3 << 20})
+    for _ in range(4):
+        cluster.produce("t", [bytes(900_000)])
+    until("it is uploaded", lambda: tiering.starts(one.data, "t")[2] == 3)
+    with one.connect() as raw:
+        alter(raw, "t", "segment.bytes", str(1 << 20))
+    assert reassign(one, "t", [2]) == 0
+    until("it has moved", lambda: not moves(one))
+    volume.fill(but=2 * RESERVE)
+    tiering.await_offloaded(two.data, "t", 3)
+
+
+def test_a_standby_makes_room_for_its_mirror(new_cluster):
+    source = new_cluster(1).start()
+    source.create("t")
+    source.produce("t", [b"first"])
+    copy = new_cluster(1, f"{CONFIG} {mirrors.setting(source.bootstrap)}")
+    (one,) = copy
+    (one.folder / "store").mkdir()
+    volume = Shared(one.disk, 8 << 30, one.folder / "taken")
+    one.spawn(**volume.start)
+    assert one.serves()
+    until("it has the topic", lambda: not one.cli(
+        "topic", "alter", "t", "--config", "remote.storage.enable=true",
+        "--server", one.bootstrap, status=None).returncode)
+    volume.fill(but=(8 << 30) * 15 // 100 + (20 << 20))
+    for _ in range(40):
+        source.produce("t", [bytes(900_000)])
+    until("all is copied", lambda: copy.at_leader(
+        "t", 0, lambda c: calls.fetch(c, "t", 0))["HighWatermark"] == 41)
+    assert tiering.starts(one.data, "t")[1] > 0
+
+
+def test_the_status_names_paused_uploads(new_cluster):
+    (one,) = start(new_cluster, 1, sharing=(1,)).start()
+    for topic, is_paused in ("going", "false"), ("held", "true"):
+        create_on(one, topic, [1], **tiering.TIERED,
+                  **{"remote.log.copy.disable": is_paused})
+    until("it is named", lambda: "remote.log.copy.disable pauses held\n" in
+          one.cli("cluster", "status").stdout)
