@@ -13,7 +13,9 @@ import zipfile
 import pytest
 
 from clients import ROOT
+from keys import certificate
 from pages import FENCE, blocks, page, section
+from s3_mock import S3Mock
 
 FILES = pathlib.Path(os.environ["RELEASE_COPY"])
 SYSTEMS = FILES.parent
@@ -105,6 +107,35 @@ def qemu(folder, root):
                   f"-E ARM_QEMU={folder}/bin/qemu")
 
 
+def unpack_image(processor, root):
+    """Returns its manifest and its config."""
+    with tarfile.open(released(f"*-image-{processor}.tar")) as saved:
+        manifest, = json.load(saved.extractfile("manifest.json"))
+        for layer in manifest["Layers"]:
+            with tarfile.open(fileobj=saved.extractfile(layer)) as files:
+                files.extractall(root)
+        return manifest, json.load(saved.extractfile(manifest["Config"]))
+
+
+def tier_a_topic(shell, folder, s3, start, more=""):
+    """`start` is a line that enters `folder`; `more` has keys of `tier`."""
+    (folder / "config.lua").write_text(f"""
+        tier = {{ url = "{s3.origin}/{s3.bucket}", region = "{s3.region}",
+          access_key = secret "env:ID", secret_key = secret "env:KEY", {more} }}
+        storage = {{ retention_check = "200ms" }}
+        topics = {{ t = {{ config = {{
+          ["remote.storage.enable"] = true, ["local.retention.ms"] = 1 }} }} }}
+        """)
+    said = call(*shell, "-c", "\n".join([
+        SHELL, start, f"export ID={s3.access_key} KEY={s3.secret_key}",
+        INSTALL[-1], WAIT, "tidemark produce t old",
+        "until tidemark sql 'select local_start from partitions' | grep -qw 1",
+        "do kill -0 $! && sleep 0.1 || exit; done",
+        "tidemark consume t --to end", "kill %1; wait $!; cat log"]))
+    assert "\nold\n" in said and "warn" not in said, said
+    assert any(name.startswith("log/t-0/") for name in s3.objects)
+
+
 def test_the_checksums_cover_all_files():
     said = call("sha256sum", "--check", "SHA256SUMS", cwd=FILES)
     assert sorted(re.findall(r"(\S+): OK", said)) == sorted(
@@ -187,12 +218,7 @@ def test_the_arm64_package_with_only_its_dependencies(tmp_path):
 def test_the_image_has_the_program_and_its_libraries(processor, tmp_path):
     version, commit = version_and_commit()
     root = tmp_path / "root"
-    with tarfile.open(released(f"*-image-{processor}.tar")) as saved:
-        manifest, = json.load(saved.extractfile("manifest.json"))
-        config = json.load(saved.extractfile(manifest["Config"]))
-        for layer in manifest["Layers"]:
-            with tarfile.open(fileobj=saved.extractfile(layer)) as files:
-                files.extractall(root)
+    manifest, config = unpack_image(processor, root)
     assert f"localhost/tidemark:{version}" in manifest["RepoTags"]
     assert config["architecture"] == PROCESSORS[processor]
     assert config["config"]["Labels"][
@@ -205,3 +231,28 @@ def test_the_image_has_the_program_and_its_libraries(processor, tmp_path):
         assert call(run, root / "usr/bin/busybox", "arch") == "aarch64\n"
         assert "aarch64" in call(run, root / "usr/bin/bash", "--version")
         do_the_jobs_with(tmp_path, f"{run} {root}/usr/bin/tidemark")
+
+
+def test_the_program_tiers_with_the_libcurl_of_the_machine(tmp_path):
+    path = script(tmp_path, "tidemark", program("x86_64")).parent
+    with S3Mock(pem=certificate(tmp_path, "s3", "127.0.0.1")) as s3:
+        tier_a_topic(["bash"], tmp_path, s3,
+                     f"cd {tmp_path}; PATH={path}:$PATH", 'ca = "s3.pem"')
+
+
+@both
+def test_the_image_tiers_with_its_libcurl_and_its_cas(processor, tmp_path):
+    root, pem = tmp_path / "root", certificate(tmp_path, "s3", "127.0.0.1")
+    unpack_image(processor, root)
+    with (root / "usr/lib/ssl/cert.pem").open("a") as trusted:
+        trusted.write(pem.read_text())
+    if processor == "aarch64":
+        path = script(tmp_path, "tidemark",
+                      f"{qemu(tmp_path, root)} {root}/usr/bin/tidemark").parent
+        shell, start = ["bash"], f"cd {root}/tmp; PATH={path}:$PATH"
+    else:
+        shell, start = ["unshare", "--mount", "sh", "-c", f"""
+            for f in dev proc; do mkdir {root}/$f; mount -R /$f {root}/$f; done
+            exec chroot {root} /bin/bash "$@" """, "-"], "cd /tmp"
+    with S3Mock(pem=pem) as s3:
+        tier_a_topic(shell, root / "tmp", s3, start)
