@@ -6,6 +6,7 @@
 
 enum {
     SURVEY_OBJECTS_MAX = 256,
+    SURVEY_JOBS = 6,         /* consumers keep the other threads */
     SURVEY_WORK_MS = 2000,   /* then it begins no further object */
     SURVEY_SILENT_MS = 4000, /* and after these, it gives up */
 };
@@ -13,22 +14,27 @@ enum {
 struct surveyed {
     struct tier_damage damage;
     int64_t part;
-    enum err err;
+    enum err err; /* ERR_DAMAGED: the object; others: the store */
+};
+
+struct survey_job {
+    struct store_job job;
+    struct tier_survey *survey;
 };
 
 /* It outlives its caller if the store hangs. */
 struct tier_survey {
     struct tier *tier;
     struct tier_verify *verify; /* NULL: it has got its answer */
-    struct store_job job;
+    struct survey_job jobs[SURVEY_JOBS];
+    int32_t jobs_count; /* that have not ended */
     struct env_timer timer;
     struct owner own;
     _Atomic bool is_enough;
+    _Atomic bool has_failed;
     bool has_more;
-    bool has_failed;
-    struct store_failure failure;
     int32_t count;
-    int32_t checked_count;
+    _Atomic int32_t next; /* the jobs take the items in order */
     struct surveyed items[SURVEY_OBJECTS_MAX];
 };
 
@@ -58,52 +64,58 @@ static enum err survey_check(struct tier *tier, struct store_client *client,
 
 static void survey_run(struct store_job *job, struct store_client *client)
 {
-    struct tier_survey *s = container_of(job, struct tier_survey, job);
+    struct tier_survey *s = container_of(job, struct survey_job, job)->survey;
+    int32_t at;
 
-    do {
-        struct surveyed *item = &s->items[s->checked_count++];
+    while (!s->has_failed && (!s->is_enough || s->next == 0) &&
+           (at = s->next++) < s->count) {
+        struct surveyed *item = &s->items[at];
+        struct store_failure failure;
 
         /* One failure is common, and wrong bytes may come from the network. */
         item->err = survey_check(s->tier, client, item);
         item->err = item->err ? survey_check(s->tier, client, item) : ERR_NONE;
-        if (item->err == ERR_DAMAGED) {
-            s->has_failed = !tier_is_readable(
-                tier_ask_owner(s->tier, client, &s->own, &s->failure));
-        } else if (item->err) {
-            s->has_failed = true;
-            s->failure = item->damage.failure;
+        if (item->err == ERR_DAMAGED &&
+            !tier_is_readable(
+                tier_ask_owner(s->tier, client, &s->own, &failure))) {
+            item->err = ERR_DISK;
+            item->damage.failure = failure;
         }
-    } while (!s->has_failed && !s->is_enough && s->checked_count < s->count);
-    s->checked_count -= s->has_failed;
+        if (item->err && item->err != ERR_DAMAGED) {
+            s->has_failed = true;
+        }
+    }
 }
 
 static void survey_answer(struct tier_survey *s)
 {
     struct tier_verify *verify = s->verify;
+    int32_t checked_count = MIN(atomic_load(&s->next), s->count);
 
-    for (int32_t i = 0; i < s->checked_count; i++) {
+    for (int32_t i = 0; i < checked_count; i++) {
         const struct surveyed *item = &s->items[i];
         const struct tier_object *object = item->damage.object;
 
-        if (item->err) {
+        if (item->err == ERR_DAMAGED) {
             tier_note_damage(s->tier, object, item->part,
                              &item->damage.failure);
             verify->each(verify, &item->damage);
+        } else if (item->err) {
+            verify->done(verify, item->damage.failure.why.text);
+            return;
         } else {
             tier_clear_damage(s->tier, object, item->part);
         }
         verify->offset = object->end_offset;
     }
-    if (s->checked_count == s->count && !s->has_more) {
+    if (checked_count == s->count && !s->has_more) {
         verify->offset = -1;
     }
-    verify->done(verify, s->has_failed ? s->failure.why.text : NULL);
+    verify->done(verify, NULL);
 }
 
-static void survey_done(struct store_job *job)
+static void survey_end(struct tier_survey *s)
 {
-    struct tier_survey *s = container_of(job, struct tier_survey, job);
-
     env_timer_stop(s->tier->env, &s->timer);
     if (s->verify != NULL && s->tier->is_stopped) {
         s->verify->done(s->verify, "the broker is stopping");
@@ -114,6 +126,15 @@ static void survey_done(struct store_job *job)
         sorted_list_item_unref(s->items[i].damage.object);
     }
     mem_free(s);
+}
+
+static void survey_done(struct store_job *job)
+{
+    struct tier_survey *s = container_of(job, struct survey_job, job)->survey;
+
+    if (--s->jobs_count == 0) {
+        survey_end(s);
+    }
 }
 
 static void survey_fire(struct env_timer *timer)
@@ -167,15 +188,19 @@ void tier_verify(struct tier *tier, const struct tier_partition *objects,
     s->tier = tier;
     s->verify = verify;
     s->own = tier_own(tier);
-    s->job = (struct store_job){.run = survey_run, .done = survey_done};
     s->timer.fire = survey_fire;
     if (objects != NULL) {
         survey_list(s, objects);
     }
     if (s->count == 0) {
-        survey_done(&s->job);
+        survey_end(s);
         return;
     }
     env_timer_set(tier->env, &s->timer, SURVEY_WORK_MS);
-    store_pool_submit(tier->readers, &s->job);
+    s->jobs_count = MIN(s->count, (int32_t)SURVEY_JOBS);
+    for (int32_t i = 0; i < s->jobs_count; i++) {
+        s->jobs[i] = (struct survey_job){
+            .job = {.run = survey_run, .done = survey_done}, .survey = s};
+        store_pool_submit(tier->readers, &s->jobs[i].job);
+    }
 }

@@ -18,7 +18,7 @@ from launcher import Broker
 from records import batch
 from s3_mock import S3Mock
 from tiering import TIERED, await_offloaded, away, folder_store
-from waiting import until
+from waiting import BEFORE_TIMERS, until
 
 pytestmark = pytest.mark.ours
 
@@ -298,3 +298,14 @@ def test_a_standby_copies_history_and_tiers_it(tmp_path, start_broker):
     copy.send("t", wanted[4])
     await_offloaded(copy.data, "t", 6)
     assert copy.values("t") == wanted[1:]
+
+
+def test_verify_reads_several_objects_at_once(tmp_path, start_broker):
+    with S3Mock() as s3:
+        site = Site(tmp_path, start_broker, store=s3.settings())
+        site.create("t", *[[bytes(600_000)]] * 3)
+        s3.fail("hang", count=3, method="GET", match="/log/")
+        with site.running("cluster", "verify") as (process, _):
+            until(lambda: s3.faults[0].count == 0, BEFORE_TIMERS)
+            s3.heal()
+            assert "intact" in process.communicate(timeout=60)[0]
