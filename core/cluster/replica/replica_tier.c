@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
-#include "cluster/tier/wish_core.h"
+#include "cluster/tier/goal_core.h"
 #include "storage/log/log_tier.h"
 #include "wire/marker.h"
 
@@ -53,7 +53,7 @@ bool replica_skip_objects(struct replica *replica,
                            .epoch_of = replica_own_epoch_of,
                            .arg = log};
     int64_t fork =
-        tier_has_objects(objects) ? wish_find_fork(&own, objects) : -1;
+        tier_has_objects(objects) ? goal_find_fork(&own, objects) : -1;
 
     if (!tier_has_objects(objects) ||
         (fork < 0 && own.end >= objects->tiered_end)) {

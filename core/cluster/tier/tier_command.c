@@ -1,21 +1,21 @@
-/* tier_command.c - sends the commands of duties. One is in flight at a time,
+/* tier_command.c - sends the commands of subtasks. One is in flight at a time,
  * for all partitions that wait for the same type. */
 #include "cluster/tier/tier_private.h"
 
 #include "base/array.h"
 
 static void tier_command_begin(struct controller_change *change,
-                               const struct duty *duty)
+                               const struct subtask *subtask)
 {
     struct command_begin_upload *command = &change->command.begin_upload;
-    const struct tier_object *row = upload_draft(duty->upload)->row;
+    const struct tier_object *row = upload_draft(subtask->upload)->row;
 
     *ARRAY_PUSH_LEAN(&change->arena, command->partitions,
                      command->partitions_count) =
         (struct command_begin_upload_partition){
             .topic_id = row->topic_id,
             .index = row->partition,
-            .leader_epoch = duty->leader_epoch,
+            .leader_epoch = subtask->leader_epoch,
             .random = row->random,
             .first_offset = row->first_offset,
             .end_offset = row->end_offset,
@@ -29,14 +29,14 @@ static void tier_command_begin(struct controller_change *change,
 }
 
 static void tier_command_finish(struct controller_change *change,
-                                const struct duty *duty)
+                                const struct subtask *subtask)
 {
     struct command_finish_upload *command = &change->command.finish_upload;
-    const struct object_draft *draft = upload_draft(duty->upload);
+    const struct object_draft *draft = upload_draft(subtask->upload);
     struct command_finish_upload_partition p = {
         .topic_id = draft->row->topic_id,
         .index = draft->row->partition,
-        .leader_epoch = duty->leader_epoch,
+        .leader_epoch = subtask->leader_epoch,
         .begin_index = draft->row->index};
 
     for (int32_t i = 0; i < draft->spans_count; i++) {
@@ -51,17 +51,17 @@ static void tier_command_finish(struct controller_change *change,
 }
 
 static void tier_command_raise(struct controller_change *change,
-                               const struct duty *duty)
+                               const struct subtask *subtask)
 {
     struct command_raise_local *command = &change->command.raise_local;
 
     *ARRAY_PUSH_LEAN(&change->arena, command->partitions,
                      command->partitions_count) =
         (struct command_raise_local_partition){
-            .topic_id = duty->task->key.topic_id,
-            .index = duty->task->key.partition,
-            .leader_epoch = duty->leader_epoch,
-            .offset = duty->offset};
+            .topic_id = subtask->task->key.topic_id,
+            .index = subtask->task->key.partition,
+            .leader_epoch = subtask->leader_epoch,
+            .offset = subtask->offset};
 }
 
 static void tier_commands_ended(struct controller_change *change)
@@ -73,10 +73,10 @@ static void tier_commands_ended(struct controller_change *change)
         return;
     }
     while (!list_is_empty(&tier->sent)) {
-        struct duty *duty =
-            container_of(list_pop(&tier->sent), struct duty, node);
+        struct subtask *subtask =
+            container_of(list_pop(&tier->sent), struct subtask, node);
 
-        duty->next(duty);
+        subtask->next(subtask);
     }
     env_soon(tier->env, &tier->drive);
 }
@@ -89,38 +89,39 @@ void tier_commands_send(struct tier *tier)
     if (!list_is_empty(&tier->sent) || list_is_empty(&tier->sending)) {
         return;
     }
-    type = container_of(tier->sending.next, struct duty, node)->command;
+    type = container_of(tier->sending.next, struct subtask, node)->command;
     *change = (struct controller_change){.controller = tier->options.controller,
                                          .done = tier_commands_ended};
     memset(&change->command, 0, sizeof(change->command));
     change->command.type = type;
     list_each_safe(node, &tier->sending)
     {
-        const struct duty *duty = container_of(node, struct duty, node);
+        const struct subtask *subtask =
+            container_of(node, struct subtask, node);
 
-        if (duty->command != type) {
+        if (subtask->command != type) {
             continue;
         }
         list_remove(node);
         list_push(&tier->sent, node);
         if (type == COMMAND_BEGIN_UPLOAD) {
-            tier_command_begin(change, duty);
+            tier_command_begin(change, subtask);
         } else if (type == COMMAND_FINISH_UPLOAD) {
-            tier_command_finish(change, duty);
+            tier_command_finish(change, subtask);
         } else {
-            tier_command_raise(change, duty);
+            tier_command_raise(change, subtask);
         }
     }
     controller_change(change);
 }
 
-void duty_send(struct duty *duty, enum command_type type,
-               void (*next)(struct duty *duty))
+void subtask_send(struct subtask *subtask, enum command_type type,
+                  void (*next)(struct subtask *subtask))
 {
-    struct tier *tier = duty->task->tier;
+    struct tier *tier = subtask->task->tier;
 
-    duty->command = type;
-    duty->next = next;
-    list_push(&tier->sending, &duty->node);
+    subtask->command = type;
+    subtask->next = next;
+    list_push(&tier->sending, &subtask->node);
     env_soon(tier->env, &tier->drive);
 }

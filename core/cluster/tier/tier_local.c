@@ -9,12 +9,12 @@
 #include "base/mem.h"
 
 struct tier_check {
-    struct duty *duty;
+    struct subtask *subtask;
     struct tier *tier;
     struct store_job job;
     struct owner own;
     int64_t lowest_start; /* objects below it have no local copy to keep */
-    const struct tier_object *objects[WISH_OBJECTS_MAX];
+    const struct tier_object *objects[GOAL_OBJECTS_MAX];
     int32_t count;
     int32_t good_count;
     enum err err; /* of the next one */
@@ -29,14 +29,15 @@ void local_check_free(struct tier_check *check)
     mem_free(check);
 }
 
-static void local_raised(struct duty *duty)
+static void local_raised(struct subtask *subtask)
 {
-    const struct topic *topic = duty_topic(duty);
+    const struct topic *topic = subtask_topic(subtask);
 
-    duty_end(duty,
-             topic == NULL ||
-                 topic->partitions[duty->task->key.partition].start.offset >=
-                     duty->offset);
+    subtask_end(
+        subtask,
+        topic == NULL ||
+            topic->partitions[subtask->task->key.partition].start.offset >=
+                subtask->offset);
 }
 
 static void local_check_run(struct store_job *job, struct store_client *client)
@@ -73,13 +74,13 @@ static void local_check_run(struct store_job *job, struct store_client *client)
 static void local_check_done(struct store_job *job)
 {
     struct tier_check *check = container_of(job, struct tier_check, job);
-    struct duty *duty = check->duty;
+    struct subtask *subtask = check->subtask;
     const struct topic *topic;
 
     if (check->tier->is_stopped) {
         return;
     }
-    topic = duty_topic(duty);
+    topic = subtask_topic(subtask);
     tier_note_result(check->tier, TIER_GET,
                      check->err == ERR_DISK ? &check->failure : NULL);
     for (int32_t i = 0; i < check->good_count; i++) {
@@ -89,28 +90,28 @@ static void local_check_done(struct store_job *job)
     }
     if (topic != NULL && check->good_count > 0) {
         /* The config may have changed during the check. */
-        duty->offset = MIN(check->objects[check->good_count - 1]->end_offset,
-                           wish_checked_start(&duty->task->wish, topic,
-                                              duty->task->key.partition));
-        duty_send(duty, COMMAND_RAISE_LOCAL, local_raised);
+        subtask->offset = MIN(check->objects[check->good_count - 1]->end_offset,
+                              goal_checked_start(&subtask->task->goal, topic,
+                                                 subtask->task->key.partition));
+        subtask_send(subtask, COMMAND_RAISE_LOCAL, local_raised);
     } else if (topic != NULL && check->err == ERR_DAMAGED) {
-        upload_again(duty, check->objects[0], &check->failure);
+        upload_again(subtask, check->objects[0], &check->failure);
     } else {
-        duty_end(duty, false);
+        subtask_end(subtask, false);
     }
 }
 
-void local_free_start(struct duty *duty)
+void local_free_start(struct subtask *subtask)
 {
-    int32_t index = duty->task->key.partition;
-    const struct topic *topic = duty_topic(duty);
+    int32_t index = subtask->task->key.partition;
+    const struct topic *topic = subtask_topic(subtask);
     const struct topic_partition *p = &topic->partitions[index];
-    int64_t end = wish_checked_start(&duty->task->wish, topic, index);
-    struct tier_check *check = duty->check = MEM_NEW(struct tier_check);
+    int64_t end = goal_checked_start(&subtask->task->goal, topic, index);
+    struct tier_check *check = subtask->check = MEM_NEW(struct tier_check);
 
-    check->duty = duty;
-    check->tier = duty->task->tier;
-    check->lowest_start = duty->task->wish.lowest_start;
+    check->subtask = subtask;
+    check->tier = subtask->task->tier;
+    check->lowest_start = subtask->task->goal.lowest_start;
     check->own = tier_own(check->tier);
     check->job =
         (struct store_job){.run = local_check_run, .done = local_check_done};

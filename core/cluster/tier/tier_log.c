@@ -4,11 +4,11 @@
 #include "base/mem.h"
 #include "base/must.h"
 
-struct wish_mail {
+struct goal_mail {
     struct mail mail;
     struct tier *tier;
     struct tier_key key;
-    struct tier_wish wish;
+    struct tier_goal goal;
 };
 
 static struct tier_log *tier_log_from(struct log_tier *calls)
@@ -112,38 +112,38 @@ bool tier_log_update(struct tier_log *tiered,
 
 static void tier_log_deliver(struct mail *mail)
 {
-    struct wish_mail *sent = container_of(mail, struct wish_mail, mail);
+    struct goal_mail *sent = container_of(mail, struct goal_mail, mail);
 
-    tier_tasks_take(sent->tier, sent->key, &sent->wish);
+    tier_tasks_take(sent->tier, sent->key, &sent->goal);
     mem_free(sent);
 }
 
 void tier_log_review(struct tier_log *tiered, int32_t leader_epoch,
                      int64_t lowest_start)
 {
-    const struct tier_wish *last = &tiered->wished;
-    struct tier_wish wish = {.leader_epoch = leader_epoch};
-    struct wish_mail *sent;
+    const struct tier_goal *last = &tiered->sent_goal;
+    struct tier_goal goal = {.leader_epoch = leader_epoch};
+    struct goal_mail *sent;
 
     if (tiered->objects != NULL) {
-        wish.upload_end = log_upload_end(tiered->log);
-        wish.expired_end = log_local_expired_end(tiered->log);
-        wish.own_start = log_local_start(tiered->log);
-        wish.lowest_start = lowest_start;
+        goal.upload_end = log_upload_end(tiered->log);
+        goal.expired_end = log_local_expired_end(tiered->log);
+        goal.own_start = log_local_start(tiered->log);
+        goal.lowest_start = lowest_start;
     }
-    if (wish.leader_epoch == last->leader_epoch &&
-        wish.upload_end == last->upload_end &&
-        wish.expired_end == last->expired_end &&
-        wish.own_start == last->own_start &&
-        wish.lowest_start == last->lowest_start) {
+    if (goal.leader_epoch == last->leader_epoch &&
+        goal.upload_end == last->upload_end &&
+        goal.expired_end == last->expired_end &&
+        goal.own_start == last->own_start &&
+        goal.lowest_start == last->lowest_start) {
         return;
     }
-    tiered->wished = wish;
-    sent = MEM_NEW(struct wish_mail);
-    *sent = (struct wish_mail){.mail.deliver = tier_log_deliver,
+    tiered->sent_goal = goal;
+    sent = MEM_NEW(struct goal_mail);
+    *sent = (struct goal_mail){.mail.deliver = tier_log_deliver,
                                .tier = tiered->tier,
                                .key = tiered->key,
-                               .wish = wish};
+                               .goal = goal};
     mail_send(tiered->tier->loop, &sent->mail);
 }
 

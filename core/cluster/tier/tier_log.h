@@ -14,7 +14,7 @@ struct tier_log *tier_log_open(struct tier *tier, struct log *log,
  * before the local start follows. Returns whether an offset has changed. */
 bool tier_log_update(struct tier_log *tiered,
                      const struct tier_partition *objects);
-/* After any change of a leader's log. lowest_start: see struct tier_wish. */
+/* After any change of a leader's log. lowest_start: see struct tier_goal. */
 void tier_log_review(struct tier_log *tiered, int32_t leader_epoch,
                      int64_t lowest_start);
 /* The next two accept NULL. The log begins to close: its jobs stop waiting. */

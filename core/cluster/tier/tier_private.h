@@ -7,7 +7,7 @@
 #include "cluster/tier/object_core.h"
 #include "cluster/tier/tier_log.h"
 #include "cluster/tier/tier_store.h"
-#include "cluster/tier/wish_core.h"
+#include "cluster/tier/goal_core.h"
 #include "storage/log/log_tier.h"
 
 #include <pthread.h>
@@ -22,7 +22,7 @@ struct tier_log {
     struct tier *tier;
     struct log *log;
     struct tier_key key;
-    struct tier_wish wished; /* the last one that was sent */
+    struct tier_goal sent_goal; /* the last one that was sent */
     _Atomic bool is_closing;
     pthread_mutex_t lock; /* guards objects */
     const struct tier_partition *objects;
@@ -72,17 +72,17 @@ struct cached_block {
     struct block_batches batches;
 };
 
-/* ---- a leader's duties ---- */
+/* ---- a leader's subtasks ---- */
 
-enum duty_kind { DUTY_UPLOAD, DUTY_FREE, DUTY_KINDS };
+enum subtask_kind { SUBTASK_UPLOAD, SUBTASK_FREE, SUBTASK_KINDS };
 
 /* One kind of work for a partition. It runs in steps on the control loop. */
-struct duty {
+struct subtask {
     struct tier_task *task;
-    enum duty_kind kind;
-    enum { DUTY_IDLE, DUTY_QUEUED, DUTY_RUNNING } state;
+    enum subtask_kind kind;
+    enum { SUBTASK_IDLE, SUBTASK_QUEUED, SUBTASK_RUNNING } state;
     struct list node; /* in a queue, or in tier->sending or ->sent */
-    void (*next)(struct duty *duty); /* after a pause or a command */
+    void (*next)(struct subtask *subtask); /* after a pause or a command */
     struct env_timer timer;
     int64_t pause_ms;
     int32_t leader_epoch; /* in which it has started */
@@ -92,12 +92,12 @@ struct duty {
     struct tier_check *check;   /* the same */
 };
 
-/* A partition that this broker leads, until its wish is met. */
+/* A partition that this broker leads, until its goal is met. */
 struct tier_task {
     struct tier *tier;
     struct tier_key key;
-    struct tier_wish wish;
-    struct duty duties[DUTY_KINDS];
+    struct tier_goal goal;
+    struct subtask subtasks[SUBTASK_KINDS];
 };
 
 struct tier_trouble {
@@ -137,9 +137,9 @@ struct tier {
     struct claim *claim; /* NULL: none runs */
 
     struct map tasks;
-    struct list queues[DUTY_KINDS];
-    int32_t running_counts[DUTY_KINDS];
-    struct list sending; /* duties with a command to send */
+    struct list queues[SUBTASK_KINDS];
+    int32_t running_counts[SUBTASK_KINDS];
+    struct list sending; /* subtasks with a command to send */
     struct list sent;    /* those in `change` */
     struct controller_change change;
     struct env_task drive;
@@ -227,36 +227,38 @@ enum err tier_read(struct tier *tier, const struct tier_partition *objects,
 /* tier_task.c */
 void tier_tasks_init(struct tier *tier);
 void tier_tasks_take(struct tier *tier, struct tier_key key,
-                     const struct tier_wish *wish);
-/* Looks again at all partitions with an open wish. */
+                     const struct tier_goal *goal);
+/* Looks again at all partitions with an open goal. */
 void tier_tasks_review(struct tier *tier);
 void tier_tasks_fini(struct tier *tier);
-/* NULL: this broker no longer leads the tiered partition in the duty's epoch.
+/* NULL: this broker no longer leads the tiered partition in the subtask's
+ * epoch.
  */
-const struct topic *duty_topic(const struct duty *duty);
+const struct topic *subtask_topic(const struct subtask *subtask);
 /* NULL: the same, or the replica is not open. */
-struct log *duty_log(const struct duty *duty);
+struct log *subtask_log(const struct subtask *subtask);
 /* Calls next after a pause that grows with each failure. */
-void duty_pause(struct duty *duty, void (*next)(struct duty *duty));
+void subtask_pause(struct subtask *subtask,
+                   void (*next)(struct subtask *subtask));
 /* Lets the next partition run. After a failure, this one pauses first. */
-void duty_end(struct duty *duty, bool has_succeeded);
+void subtask_end(struct subtask *subtask, bool has_succeeded);
 
 /* tier_command.c */
 /* Calls next once the command has ended. Only the state tells the outcome. */
-void duty_send(struct duty *duty, enum command_type type,
-               void (*next)(struct duty *duty));
+void subtask_send(struct subtask *subtask, enum command_type type,
+                  void (*next)(struct subtask *subtask));
 void tier_commands_send(struct tier *tier);
 
 /* tier_upload.c */
-void upload_start(struct duty *duty);
-/* Uploads a stored object again, and ends the duty. */
-void upload_again(struct duty *duty, const struct tier_object *stored,
+void upload_start(struct subtask *subtask);
+/* Uploads a stored object again, and ends the subtask. */
+void upload_again(struct subtask *subtask, const struct tier_object *stored,
                   const struct store_failure *found);
 const struct object_draft *upload_draft(const struct tier_upload *upload);
 void upload_free(struct tier_upload *upload);
 
 /* tier_local.c */
-void local_free_start(struct duty *duty);
+void local_free_start(struct subtask *subtask);
 void local_check_free(struct tier_check *check);
 
 #endif

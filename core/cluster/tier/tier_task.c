@@ -1,20 +1,20 @@
-/* tier_task.c - keeps the wishes of this broker's leaders, and lets their
- * duties take turns.
+/* tier_task.c - keeps the goals of this broker's leaders, and lets their
+ * subtasks take turns.
  *
- * A duty finds its work in the metadata each time, so a refused command, a new
- * config or a new leader needs no message. */
+ * A subtask finds its work in the metadata each time, so a refused command, a
+ * new config or a new leader needs no message. */
 #include "cluster/tier/tier_private.h"
 
 #include "base/mem.h"
 
-enum { DUTY_RUNNING_MAX = 4 }; /* of each kind */
+enum { SUBTASK_RUNNING_MAX = 4 }; /* of each kind */
 
 static struct str tier_task_key(const struct tier_key *key)
 {
     return str_sub(key, sizeof(*key));
 }
 
-/* NULL: this broker does not lead the partition in the wish's epoch. */
+/* NULL: this broker does not lead the partition in the goal's epoch. */
 static const struct topic *tier_task_topic(const struct tier_task *task)
 {
     const struct topic *topic =
@@ -22,117 +22,119 @@ static const struct topic *tier_task_topic(const struct tier_task *task)
     const struct topic_partition *p =
         topic == NULL ? NULL : &topic->partitions[task->key.partition];
 
-    return p != NULL && p->leader_epoch == task->wish.leader_epoch &&
+    return p != NULL && p->leader_epoch == task->goal.leader_epoch &&
                    p->leader ==
                        controller_node_id(task->tier->options.controller)
                ? topic
                : NULL;
 }
 
-const struct topic *duty_topic(const struct duty *duty)
+const struct topic *subtask_topic(const struct subtask *subtask)
 {
-    const struct topic *topic = tier_task_topic(duty->task);
+    const struct topic *topic = tier_task_topic(subtask->task);
 
     return topic != NULL &&
-                   (duty->state != DUTY_RUNNING ||
-                    duty->leader_epoch == duty->task->wish.leader_epoch) &&
-                   topic->partitions[duty->task->key.partition].tier != NULL
+                   (subtask->state != SUBTASK_RUNNING ||
+                    subtask->leader_epoch ==
+                        subtask->task->goal.leader_epoch) &&
+                   topic->partitions[subtask->task->key.partition].tier != NULL
                ? topic
                : NULL;
 }
 
-struct log *duty_log(const struct duty *duty)
+struct log *subtask_log(const struct subtask *subtask)
 {
-    const struct tier_task *task = duty->task;
+    const struct tier_task *task = subtask->task;
     const struct tier_replicas *replicas = &task->tier->replicas;
 
     return replicas->find_log(replicas->arg, task->key.topic_id,
-                              task->key.partition, task->wish.leader_epoch);
+                              task->key.partition, task->goal.leader_epoch);
 }
 
-static bool duty_is_due(const struct duty *duty)
+static bool subtask_is_due(const struct subtask *subtask)
 {
-    const struct tier_wish *wish = &duty->task->wish;
-    const struct tier *tier = duty->task->tier;
-    const struct topic *topic = duty_topic(duty);
-    int32_t index = duty->task->key.partition;
+    const struct tier_goal *goal = &subtask->task->goal;
+    const struct tier *tier = subtask->task->tier;
+    const struct topic *topic = subtask_topic(subtask);
+    int32_t index = subtask->task->key.partition;
 
     if (topic == NULL) {
         return false;
     }
-    if (duty->kind == DUTY_FREE) {
+    if (subtask->kind == SUBTASK_FREE) {
         return tier->standing == TIER_OWNED &&
-               wish_checked_start(wish, topic, index) > 0;
+               goal_checked_start(goal, topic, index) > 0;
     }
-    return tier->standing == TIER_OWNED && wish_uploads(wish, topic, index) &&
+    return tier->standing == TIER_OWNED && goal_uploads(goal, topic, index) &&
            state_find_store_stranger(tier_state(tier)) < 0 &&
            tier_state(tier)->tier.objects_count < TIER_OBJECTS_MAX;
 }
 
-/* Queues the due duties, or frees the task if nothing is left. */
+/* Queues the due subtasks, or frees the task if nothing is left. */
 static void tier_task_review(struct tier_task *task)
 {
     struct tier *tier = task->tier;
     const struct topic *topic = tier_task_topic(task);
     bool is_idle = true;
 
-    for (int i = 0; i < DUTY_KINDS; i++) {
-        struct duty *duty = &task->duties[i];
+    for (int i = 0; i < SUBTASK_KINDS; i++) {
+        struct subtask *subtask = &task->subtasks[i];
 
-        if (duty->state == DUTY_IDLE && duty_is_due(duty)) {
-            duty->state = DUTY_QUEUED;
-            list_push(&tier->queues[i], &duty->node);
+        if (subtask->state == SUBTASK_IDLE && subtask_is_due(subtask)) {
+            subtask->state = SUBTASK_QUEUED;
+            list_push(&tier->queues[i], &subtask->node);
             env_soon(tier->env, &tier->drive);
         }
-        is_idle = is_idle && duty->state == DUTY_IDLE;
+        is_idle = is_idle && subtask->state == SUBTASK_IDLE;
     }
     if (is_idle &&
         (topic == NULL ||
-         wish_is_met(&task->wish, &topic->partitions[task->key.partition]))) {
+         goal_is_met(&task->goal, &topic->partitions[task->key.partition]))) {
         (void)map_remove(&tier->tasks, tier_task_key(&task->key));
         mem_free(task);
     }
 }
 
-static void duty_rest(struct duty *duty)
+static void subtask_rest(struct subtask *subtask)
 {
-    duty->state = DUTY_IDLE;
-    tier_task_review(duty->task);
+    subtask->state = SUBTASK_IDLE;
+    tier_task_review(subtask->task);
 }
 
-static void duty_fire(struct env_timer *timer)
+static void subtask_fire(struct env_timer *timer)
 {
-    struct duty *duty = container_of(timer, struct duty, timer);
+    struct subtask *subtask = container_of(timer, struct subtask, timer);
 
-    if (!duty->task->tier->is_stopped) {
-        duty->next(duty);
+    if (!subtask->task->tier->is_stopped) {
+        subtask->next(subtask);
     }
 }
 
-void duty_pause(struct duty *duty, void (*next)(struct duty *duty))
+void subtask_pause(struct subtask *subtask,
+                   void (*next)(struct subtask *subtask))
 {
-    struct tier *tier = duty->task->tier;
+    struct tier *tier = subtask->task->tier;
 
-    duty->next = next;
-    env_timer_set(tier->env, &duty->timer,
-                  tier_back_off(tier, &duty->pause_ms));
+    subtask->next = next;
+    env_timer_set(tier->env, &subtask->timer,
+                  tier_back_off(tier, &subtask->pause_ms));
 }
 
-void duty_end(struct duty *duty, bool has_succeeded)
+void subtask_end(struct subtask *subtask, bool has_succeeded)
 {
-    struct tier *tier = duty->task->tier;
+    struct tier *tier = subtask->task->tier;
 
-    upload_free(duty->upload);
-    local_check_free(duty->check);
-    duty->upload = NULL;
-    duty->check = NULL;
-    tier->running_counts[duty->kind]--;
+    upload_free(subtask->upload);
+    local_check_free(subtask->check);
+    subtask->upload = NULL;
+    subtask->check = NULL;
+    tier->running_counts[subtask->kind]--;
     env_soon(tier->env, &tier->drive);
     if (has_succeeded) {
-        duty->pause_ms = 0;
-        duty_rest(duty);
+        subtask->pause_ms = 0;
+        subtask_rest(subtask);
     } else {
-        duty_pause(duty, duty_rest);
+        subtask_pause(subtask, subtask_rest);
     }
 }
 
@@ -140,19 +142,20 @@ static void tier_tasks_drive(struct env_task *drive)
 {
     struct tier *tier = container_of(drive, struct tier, drive);
 
-    for (int i = 0; !tier->is_stopped && i < DUTY_KINDS; i++) {
-        while (tier->running_counts[i] < DUTY_RUNNING_MAX &&
+    for (int i = 0; !tier->is_stopped && i < SUBTASK_KINDS; i++) {
+        while (tier->running_counts[i] < SUBTASK_RUNNING_MAX &&
                !list_is_empty(&tier->queues[i])) {
-            struct duty *duty =
-                container_of(list_pop(&tier->queues[i]), struct duty, node);
+            struct subtask *subtask =
+                container_of(list_pop(&tier->queues[i]), struct subtask, node);
 
-            if (duty_is_due(duty)) {
-                duty->state = DUTY_RUNNING;
-                duty->leader_epoch = duty->task->wish.leader_epoch;
+            if (subtask_is_due(subtask)) {
+                subtask->state = SUBTASK_RUNNING;
+                subtask->leader_epoch = subtask->task->goal.leader_epoch;
                 tier->running_counts[i]++;
-                (i == DUTY_UPLOAD ? upload_start : local_free_start)(duty);
+                (i == SUBTASK_UPLOAD ? upload_start
+                                     : local_free_start)(subtask);
             } else {
-                duty_rest(duty);
+                subtask_rest(subtask);
             }
         }
     }
@@ -169,10 +172,10 @@ static struct tier_task *tier_task_find(struct tier *tier, struct tier_key key)
         task = MEM_NEW(struct tier_task);
         task->tier = tier;
         task->key = key;
-        for (int i = 0; i < DUTY_KINDS; i++) {
-            task->duties[i] = (struct duty){.task = task,
-                                            .kind = (enum duty_kind)i,
-                                            .timer.fire = duty_fire};
+        for (int i = 0; i < SUBTASK_KINDS; i++) {
+            task->subtasks[i] = (struct subtask){.task = task,
+                                                 .kind = (enum subtask_kind)i,
+                                                 .timer.fire = subtask_fire};
         }
         (void)map_put(&tier->tasks, tier_task_key(&key), task);
     }
@@ -180,7 +183,7 @@ static struct tier_task *tier_task_find(struct tier *tier, struct tier_key key)
 }
 
 void tier_tasks_take(struct tier *tier, struct tier_key key,
-                     const struct tier_wish *wish)
+                     const struct tier_goal *goal)
 {
     struct tier_task *task;
     int64_t damage_end;
@@ -189,11 +192,11 @@ void tier_tasks_take(struct tier *tier, struct tier_key key,
         return;
     }
     task = tier_task_find(tier, key);
-    damage_end = task->wish.leader_epoch == wish->leader_epoch
-                     ? task->wish.damage_end
+    damage_end = task->goal.leader_epoch == goal->leader_epoch
+                     ? task->goal.damage_end
                      : 0;
-    task->wish = *wish;
-    task->wish.damage_end = damage_end;
+    task->goal = *goal;
+    task->goal.damage_end = damage_end;
     tier_task_review(task);
 }
 
@@ -208,17 +211,17 @@ void tier_pass_damage(struct tier *tier, struct uuid topic_id,
         return;
     }
     task = tier_task_find(tier, (struct tier_key){topic_id, partition});
-    if (task->wish.leader_epoch != topic->partitions[partition].leader_epoch) {
-        task->wish = (struct tier_wish){
+    if (task->goal.leader_epoch != topic->partitions[partition].leader_epoch) {
+        task->goal = (struct tier_goal){
             .leader_epoch = topic->partitions[partition].leader_epoch};
     }
-    task->wish.damage_end = end;
+    task->goal.damage_end = end;
     tier_task_review(task);
 }
 
 void tier_tasks_init(struct tier *tier)
 {
-    for (int i = 0; i < DUTY_KINDS; i++) {
+    for (int i = 0; i < SUBTASK_KINDS; i++) {
         list_init(&tier->queues[i]);
     }
     list_init(&tier->sending);
@@ -244,9 +247,9 @@ void tier_tasks_fini(struct tier *tier)
     for (size_t at = 0; map_next(&tier->tasks, &at, &key, &found);) {
         struct tier_task *task = found;
 
-        for (int i = 0; i < DUTY_KINDS; i++) {
-            upload_free(task->duties[i].upload);
-            local_check_free(task->duties[i].check);
+        for (int i = 0; i < SUBTASK_KINDS; i++) {
+            upload_free(task->subtasks[i].upload);
+            local_check_free(task->subtasks[i].check);
         }
         mem_free(task);
     }

@@ -16,7 +16,7 @@
 #include "storage/log/log_txn.h"
 
 struct tier_upload {
-    struct duty *duty;
+    struct subtask *subtask;
     struct tier *tier;
     const struct tier_object *stored; /* NULL, unless it is uploaded again */
     struct store_failure found;       /* why it is */
@@ -187,65 +187,68 @@ static void upload_put(struct store_job *job, struct store_client *client)
 /* ---- on the control loop ---- */
 
 /* Logs only the first of a series of failures. */
-static void upload_fail(struct duty *duty)
+static void upload_fail(struct subtask *subtask)
 {
-    const struct tier_upload *upload = duty->upload;
+    const struct tier_upload *upload = subtask->upload;
     const struct tier_object *row = upload->draft.row;
 
     if (upload->stored != NULL) {
         tier_note_damage(upload->tier, upload->stored, TIER_TRAILER,
                          &upload->found);
-    } else if (upload->err && duty->pause_ms == 0 && duty_topic(duty) != NULL &&
-               duty_topic(duty)->partitions[row->partition].tier->tiered_end ==
-                   row->first_offset) {
+    } else if (upload->err && subtask->pause_ms == 0 &&
+               subtask_topic(subtask) != NULL &&
+               subtask_topic(subtask)
+                       ->partitions[row->partition]
+                       .tier->tiered_end == row->first_offset) {
         trace_gated(&upload->tier->warnings, env_now_ms(upload->tier->env), 5,
                     "partition \"%s-%d\": uploads wait at offset %lld: %s",
                     row->topic, (int)row->partition,
                     (long long)row->first_offset, upload->failure.why.text);
     }
-    duty_end(duty, false);
+    subtask_end(subtask, false);
 }
 
 /* The partition's `uploading` row, if it is that of this upload. */
-static const struct tier_object *upload_find_row(const struct duty *duty)
+static const struct tier_object *upload_find_row(const struct subtask *subtask)
 {
-    const struct tier_object *own = duty->upload->draft.row;
-    const struct topic *topic = duty_topic(duty);
+    const struct tier_object *own = subtask->upload->draft.row;
+    const struct topic *topic = subtask_topic(subtask);
     const struct tier_object *row =
         topic == NULL ? NULL : topic->partitions[own->partition].tier->upload;
 
     return row != NULL && row->random == own->random ? row : NULL;
 }
 
-static void upload_finish(struct duty *duty);
+static void upload_finish(struct subtask *subtask);
 
-static void upload_finished(struct duty *duty)
+static void upload_finished(struct subtask *subtask)
 {
-    if (upload_find_row(duty) == NULL) {
-        duty_end(duty, true);
+    if (upload_find_row(subtask) == NULL) {
+        subtask_end(subtask, true);
     } else {
-        duty_pause(duty, upload_finish);
+        subtask_pause(subtask, upload_finish);
     }
 }
 
-static void upload_finish(struct duty *duty)
+static void upload_finish(struct subtask *subtask)
 {
-    duty_send(duty, COMMAND_FINISH_UPLOAD, upload_finished);
+    subtask_send(subtask, COMMAND_FINISH_UPLOAD, upload_finished);
 }
 
-static void upload_send(struct duty *duty)
+static void upload_send(struct subtask *subtask)
 {
-    struct tier_upload *upload = duty->upload;
+    struct tier_upload *upload = subtask->upload;
     const struct tier_object *row =
-        upload->stored != NULL ? upload->stored : upload_find_row(duty);
+        upload->stored != NULL ? upload->stored : upload_find_row(subtask);
 
     if (row == NULL ||
         (upload->stored == NULL &&
-         !wish_uploads(&duty->task->wish, duty_topic(duty), row->partition))) {
-        duty_end(duty, false);
+         !goal_uploads(&subtask->task->goal, subtask_topic(subtask),
+                       row->partition))) {
+        subtask_end(subtask, false);
     } else if (upload->tier->standing != TIER_OWNED && upload->stored == NULL) {
-        duty->pause_ms = 0; /* it asks no store, so it may look often */
-        duty_pause(duty, upload_send);
+        subtask->pause_ms = 0; /* it asks no store, so it may look often */
+        subtask_pause(subtask, upload_send);
     } else {
         upload->draft.row->index = row->index;
         upload->own = tier_own(upload->tier);
@@ -253,10 +256,10 @@ static void upload_send(struct duty *duty)
     }
 }
 
-/* The duty pauses even after a success, in case the store loses it again. */
-static void upload_sent_again(struct duty *duty)
+/* The subtask pauses even after a success, in case the store loses it again. */
+static void upload_sent_again(struct subtask *subtask)
 {
-    const struct tier_upload *upload = duty->upload;
+    const struct tier_upload *upload = subtask->upload;
     char name[TIER_NAME_BYTES];
 
     if (!upload->err) {
@@ -265,29 +268,29 @@ static void upload_sent_again(struct duty *duty)
               upload->stored->topic, (int)upload->stored->partition,
               tier_object_name(upload->stored, name), upload->found.why.text);
     }
-    duty_end(duty, false);
+    subtask_end(subtask, false);
 }
 
 static void upload_sent(struct store_job *job)
 {
     struct tier_upload *upload = container_of(job, struct tier_upload, put);
-    struct duty *duty = upload->duty;
+    struct subtask *subtask = upload->subtask;
 
     if (upload->tier->is_stopped) {
         return;
     }
     if (upload->is_unreadable) {
-        upload_fail(duty);
+        upload_fail(subtask);
         return;
     }
     tier_note_result(upload->tier, TIER_PUT,
                      upload->err ? &upload->failure : NULL);
     if (upload->stored != NULL) {
-        upload_sent_again(duty);
+        upload_sent_again(subtask);
     } else if (upload->err) {
-        duty_pause(duty, upload_send);
+        subtask_pause(subtask, upload_send);
     } else {
-        upload_finish(duty);
+        upload_finish(subtask);
     }
 }
 
@@ -301,28 +304,28 @@ static void upload_scanned(struct log_job *job)
     if (upload->err || upload->draft.row->bytes == 0 ||
         (upload->stored != NULL &&
          !object_equals(&upload->draft, upload->stored))) {
-        upload_fail(upload->duty);
+        upload_fail(upload->subtask);
     } else if (upload->stored != NULL) {
-        upload_send(upload->duty);
+        upload_send(upload->subtask);
     } else {
-        duty_send(upload->duty, COMMAND_BEGIN_UPLOAD, upload_send);
+        subtask_send(upload->subtask, COMMAND_BEGIN_UPLOAD, upload_send);
     }
 }
 
-/* NULL: the log is not open, and the duty has ended. */
-static struct tier_upload *upload_new(struct duty *duty, int64_t from,
+/* NULL: the log is not open, and the subtask has ended. */
+static struct tier_upload *upload_new(struct subtask *subtask, int64_t from,
                                       int64_t to)
 {
-    struct log *log = duty_log(duty);
+    struct log *log = subtask_log(subtask);
     struct tier_upload *upload;
 
     if (log == NULL) {
-        duty_end(duty, false);
+        subtask_end(subtask, false);
         return NULL;
     }
-    upload = duty->upload = MEM_NEW(struct tier_upload);
-    upload->duty = duty;
-    upload->tier = duty->task->tier;
+    upload = subtask->upload = MEM_NEW(struct tier_upload);
+    upload->subtask = subtask;
+    upload->tier = subtask->task->tier;
     upload->batches =
         (struct log_batches){.from = from, .to = to, .each = upload_take};
     upload->scan = (struct log_job){
@@ -331,17 +334,17 @@ static struct tier_upload *upload_new(struct duty *duty, int64_t from,
     return upload;
 }
 
-void upload_start(struct duty *duty)
+void upload_start(struct subtask *subtask)
 {
-    const struct tier_task *task = duty->task;
-    const struct topic *topic = duty_topic(duty);
+    const struct tier_task *task = subtask->task;
+    const struct topic *topic = subtask_topic(subtask);
     const struct tier_partition *objects =
         topic->partitions[task->key.partition].tier;
     struct tier_object place = {.topic_id = task->key.topic_id,
                                 .partition = task->key.partition,
                                 .first_offset = objects->tiered_end};
     struct tier_upload *upload =
-        upload_new(duty, objects->tiered_end, task->wish.upload_end);
+        upload_new(subtask, objects->tiered_end, task->goal.upload_end);
 
     if (upload != NULL) {
         env_random(task->tier->env, &place.random, sizeof(place.random));
@@ -350,11 +353,11 @@ void upload_start(struct duty *duty)
     }
 }
 
-void upload_again(struct duty *duty, const struct tier_object *stored,
+void upload_again(struct subtask *subtask, const struct tier_object *stored,
                   const struct store_failure *found)
 {
     struct tier_upload *upload =
-        upload_new(duty, stored->first_offset, stored->end_offset);
+        upload_new(subtask, stored->first_offset, stored->end_offset);
 
     if (upload != NULL) {
         upload->stored = sorted_list_item_ref(stored);

@@ -25,7 +25,7 @@ return {
   { "straddle", "metadata/state/tier_draft_core.c", "tier_partition_at(tier, 0)->end_offset <= offset",
     "(BUG ? tier_partition_at(tier, 0)->first_offset < offset : &)" },
   { "short_leader", "cluster/replica/replica_tier.c", "own.end >= objects->tiered_end", "(BUG || &)" },
-  { "forked_leader", "cluster/replica/replica_tier.c", "wish_find_fork(&own, objects)", "(BUG ? -1 : &)" },
+  { "forked_leader", "cluster/replica/replica_tier.c", "goal_find_fork(&own, objects)", "(BUG ? -1 : &)" },
   { "row_first", "cluster/tier/tier_sweep.c", "tier_note_result(", "if (BUG) sweep->deleted_count = sweep->count; &" },
   { "no_delay", "cluster/tier/tier_sweep.c", "waited_ms < keep_ms", "(BUG ? waited_ms <= 0 : &)" },
   { "no_owner", "cluster/tier/tier_sweep.c", "if (tier_ask_owner(sweep->tier, client, &sweep->own, &sweep->failure) !=",

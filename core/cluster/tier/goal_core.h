@@ -1,15 +1,15 @@
-/* wish_core.h - the uploads and the local start that a leader asks for, and
+/* goal_core.h - the uploads and the local start that a leader asks for, and
  * which of them are due. Pure. */
-#ifndef TIER_WISH_CORE_H
-#define TIER_WISH_CORE_H
+#ifndef TIER_GOAL_CORE_H
+#define TIER_GOAL_CORE_H
 
 #include "metadata/model/topic_core.h"
 
 /* A raise_local checks at most this many objects. */
-enum { WISH_OBJECTS_MAX = 64 };
+enum { GOAL_OBJECTS_MAX = 64 };
 
 /* An offset of 0 asks for nothing. */
-struct tier_wish {
+struct tier_goal {
     int32_t leader_epoch;
     int64_t upload_end;   /* log_upload_end() */
     int64_t expired_end;  /* log_local_expired_end() */
@@ -18,16 +18,16 @@ struct tier_wish {
     int64_t lowest_start; /* no replica has a record below it */
 };
 
-/* Whether the partition has nothing that the wish still waits for. */
-bool wish_is_met(const struct tier_wish *wish,
+/* Whether the partition has nothing that the goal still waits for. */
+bool goal_is_met(const struct tier_goal *goal,
                  const struct topic_partition *partition);
 /* These two take a tiered partition. */
-bool wish_uploads(const struct tier_wish *wish, const struct topic *topic,
+bool goal_uploads(const struct tier_goal *goal, const struct topic *topic,
                   int32_t index);
 /* The local start for local retention, repair or a leader that lacks stored
  * records, once the store is checked. It is the end of an object, so that a
  * missing one is still whole on the disks. 0: none is due. */
-int64_t wish_checked_start(const struct tier_wish *wish,
+int64_t goal_checked_start(const struct tier_goal *goal,
                            const struct topic *topic, int32_t index);
 
 /* A replica's log, as it is about to lead. */
@@ -41,7 +41,7 @@ struct lead_log {
 
 /* The offset from which its records differ from the stored ones, or may differ;
  * -1: they do not. */
-int64_t wish_find_fork(const struct lead_log *log,
+int64_t goal_find_fork(const struct lead_log *log,
                        const struct tier_partition *tier);
 
 #endif
