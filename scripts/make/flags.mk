@@ -31,7 +31,8 @@ WARN += $(if $(IS_STRICT),-Werror)
 INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-I$(RAFT_DIR)/usr/include) \
     $(shell pkg-config --cflags-only-I $(LUA_PKG) $(if $(RAFT),,raft) 2> /dev/null))
 # With ASan, gcc needs 60 % more time for -O1 -g than for -Og -g1.
-SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1,-O1 -g)
+# ASan misses variables that were never set; a pattern makes their use fail.
+SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1 -ftrivial-auto-var-init=pattern,-O1 -g)
 OPT := $(if $(SAN),$(SAN_OPT) -fno-omit-frame-pointer -fno-sanitize-recover=all \
     -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
 CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \

@@ -192,10 +192,11 @@ static void changes_check_empty(struct changes *changes)
         if (topic->copy == NULL
                 ? topic->local != NULL
                 : topic->copy->config.state == MIRROR_ADOPTING) {
-            ends[count].topic = topic->local;
-            ends[count++].offsets = arena_array(
-                &changes->arena, (size_t)topic->local->partitions_count,
-                sizeof(int64_t));
+            ends[count++] = (struct place_topic){
+                .topic = topic->local,
+                .offsets = arena_array(&changes->arena,
+                                       (size_t)topic->local->partitions_count,
+                                       sizeof(int64_t))};
         }
     }
     (void)place_find_once(round->local, ends, count, USAGE_TIMESTAMP,
