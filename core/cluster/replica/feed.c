@@ -361,6 +361,9 @@ void feed_take_report(struct feeder *feeder,
         }
         return;
     }
+    if (report->asks_for_room) {
+        replica_make_room_for_follower(copy->replica);
+    }
     if (report->kind == REPORT_BEGIN) {
         feed_begin(feed_new(feeder, report), copy, report);
     } else if (replica_core_hear(&copy->replica->core, feeder->follower,

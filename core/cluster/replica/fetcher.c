@@ -307,6 +307,7 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
     } else if (!follower_core_report(&replica->core, &ends, out)) {
         return false;
     }
+    replica->asks_for_room = false;
     /* The watermark waits for this report, so the leader knows in time. */
     out->has_readers =
         level >= STATE_SCHEMA_OF_AGREEMENTS && replica_has_readers(replica);

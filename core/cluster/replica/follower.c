@@ -52,6 +52,9 @@ static void follower_fail(struct copy *copy, enum err err)
     if (err != ERR_BUSY && err != ERR_CANCELLED) {
         copy_warn(copy, "copy from", copy->replica->core.leader, err);
     }
+    if (err == ERR_FULL) {
+        replica_want_room(copy->replica);
+    }
     fetcher_retry(copy);
 }
 

@@ -29,6 +29,7 @@ follower_core_describe(struct replica_core *core,
         .durable_end = MIN(log->durable, end),
         .end_offset = end,
         .awaits_repair = log->awaits_repair,
+        .asks_for_room = log->asks_for_room,
         .lacks_producers = log->lacks_producers,
         .last_epoch = follower_core_epoch_before(log, end)};
 }
@@ -110,7 +111,7 @@ bool follower_core_report(struct replica_core *core,
     const struct replica_session *session = &core->session;
 
     if (session->number == 0 ||
-        (session->reported_start == log->start &&
+        (!log->asks_for_room && session->reported_start == log->start &&
          session->reported_expired == log->expired_end &&
          session->reported_durable == log->durable &&
          session->reported_repair == log->awaits_repair)) {

@@ -89,6 +89,7 @@ struct replica_ends {
     const struct epochs *epochs;
     bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */
+    bool asks_for_room;   /* until the next report: see replica_retain.c */
     bool has_gap;         /* for a report: see conflict_core_skips_epoch() */
 };
 

@@ -93,6 +93,7 @@ struct replica {
     struct mail reconcile;
     int64_t writable_at_ms; /* when it last began to take acks=all */
     bool awaits_repair;     /* see struct replica_ends */
+    bool asks_for_room;     /* the same */
     bool is_only_copy;      /* replicas that a move is adding do not count */
     bool is_arriving;       /* a move adds it, and it is not in sync yet */
     _Atomic int64_t refused_bytes; /* by replica_room_admits(); 0: none */
@@ -113,7 +114,8 @@ struct replica {
     struct backup_bound backup_bound;
     struct wakeup *traffic;
     struct waiter flushed;
-    int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
+    int64_t makes_room_until_ms; /* for a follower */
+    int64_t retention_at_ms;     /* when it is due; INT64_MAX: never */
     struct env_timer retention;
     struct env_timer shed; /* see producer_state_shed() */
     bool is_shed_set;
@@ -283,5 +285,7 @@ void replica_continue_retention(struct replica *replica, int64_t pause_ms);
 void replica_want_retention(struct replica *replica);
 /* The disk lacks room: a tiered log soon gives up stored records. */
 void replica_want_room(struct replica *replica);
+/* The same, for the disk of a follower. */
+void replica_make_room_for_follower(struct replica *replica);
 
 #endif

@@ -22,6 +22,9 @@ enum { RETAIN_RETRY_MS = 1000 };
 /* From an append to the next round, if a tiered log can make room. */
 enum { RETAIN_ROOM_MS = 250 };
 
+/* A follower asks for room in each round, so this spans a few of them. */
+enum { RETAIN_FOLLOWER_ROOM_MS = 3000 };
+
 /* Runs retention within delay_ms. */
 static void replica_retain_in(struct replica *replica, int64_t delay_ms)
 {
@@ -46,6 +49,19 @@ static bool replica_take_read(struct replica *replica)
     return was_read;
 }
 
+/* Only the leader raises the local start, so a follower asks it for room. */
+static int64_t replica_retain_tiers(struct replica *replica, int64_t wall_ms)
+{
+    bool is_short =
+        log_tiered_end(replica->log) >= 0 &&
+        (replica_room_is_awaited(replica) || log_space_is_short(replica->log));
+
+    replica->asks_for_room = is_short && !replica_leads(replica);
+    return log_retain_tiers(replica->log, wall_ms,
+                            is_short || env_now_ms(replica->env) <
+                                            replica->makes_room_until_ms);
+}
+
 static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
 {
     int64_t due;
@@ -53,8 +69,7 @@ static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
 
     log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
     due = log_retain(replica->log, wall_ms);
-    tiers_due = log_retain_tiers(replica->log, wall_ms,
-                                 replica_room_is_awaited(replica));
+    tiers_due = replica_retain_tiers(replica, wall_ms);
     (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
     return MIN(due, tiers_due);
 }
@@ -120,6 +135,13 @@ void replica_want_room(struct replica *replica)
     if (replica->tiered != NULL && replica_is_open(replica)) {
         replica_retain_in(replica, RETAIN_ROOM_MS);
     }
+}
+
+void replica_make_room_for_follower(struct replica *replica)
+{
+    replica->makes_room_until_ms =
+        env_now_ms(replica->env) + RETAIN_FOLLOWER_ROOM_MS;
+    replica_want_room(replica);
 }
 
 void replica_want_retention(struct replica *replica)

@@ -35,6 +35,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .guessed_end = log_guessed_end(replica->log),
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
+        .asks_for_room = replica->asks_for_room,
         .lacks_producers = log_lacks_producers(replica->log) ||
                            log_doubts_producers(replica->log)};
 }

@@ -3,10 +3,13 @@
 
 #include "storage/log/log_txn.h"
 
+/* A full follower commits the rest of a segment only after it has got room. */
 int64_t log_upload_end(const struct log *log)
 {
-    return log_segment_base(log,
-                            MIN(log_stable_end(log), log_flushed_end(log)));
+    int64_t safe_end = MIN(log_stable_end(log), log_flushed_end(log));
+
+    return MAX(log_segment_base(log, safe_end),
+               MIN(safe_end, log->local_expired_end));
 }
 
 static enum err log_batches_damaged(int64_t offset, struct why *why)

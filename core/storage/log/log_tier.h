@@ -86,12 +86,13 @@ bool log_reads_store(struct log *log, int64_t offset);
  */
 bool log_is_loading(struct log *log, int64_t offset);
 
-/* Owner loop. The end of the closed segments that are synced and stable. */
+/* Owner loop. The end of the closed segments that are synced and stable, or of
+ * the stable part of one that must make room. */
 int64_t log_upload_end(const struct log *log);
 /* Owner loop, after log_retain(), which leaves a tiered log's expired records
  * alone. Sets log_expired_end(), and returns as log_retain() does.
- * awaits_room: a mirror waits, so it acts as on an almost full disk. */
-int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool awaits_room);
+ * needs_room: the oldest segment expires locally, whatever the config says. */
+int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool needs_room);
 /* Owner loop. The local start that log_retain_tiers() last chose; 0: none. It
  * may lie above log_tiered_end(). */
 int64_t log_local_expired_end(const struct log *log);

@@ -126,7 +126,7 @@ static int64_t log_retain_local(struct log *log, struct retain_limits limits,
     return next_ms;
 }
 
-int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool awaits_room)
+int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool needs_room)
 {
     struct retain_limits limits = {
         .retention_ms = log->config.retention_ms,
@@ -150,7 +150,7 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool awaits_room)
     log->expired_end = count == 0 ? 0 : list[count - 1].end_offset;
     next_ms = MIN(next_ms, log_retain_local(log, limits, wall_ms, list));
     mem_free(list);
-    if (awaits_room || log_space_is_short(log)) {
+    if (needs_room) {
         log_make_room(log);
         next_ms = MIN(next_ms, (int64_t)RETAIN_UNSAFE_MS);
     }

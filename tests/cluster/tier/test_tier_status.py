@@ -3,6 +3,8 @@ files; and the room for a move of a tiered partition."""
 import os
 import shutil
 
+import pytest
+
 import calls
 import mirrors
 import tiering
@@ -189,3 +191,26 @@ def test_the_status_names_paused_uploads(new_cluster):
                   **{"remote.log.copy.disable": is_paused})
     until("it is named", lambda: "remote.log.copy.disable pauses held\n" in
           one.cli("cluster", "status").stdout)
+
+
+@pytest.mark.parametrize("left", [2 * RESERVE, RESERVE - 4096])
+def test_a_follower_that_lacks_room_makes_its_leader_give_way(
+        new_cluster, left):
+    """Producers need the follower, and the leader's disk has room."""
+    cluster = start(new_cluster, 2, sharing=(1, 2))
+    one, two = cluster
+    for node in cluster:
+        node.settings["storage.retention_check"] = "1h"
+    volume = Shared(two.disk, BYTES, two.folder / "taken")
+    two.spawn(**volume.start)
+    cluster.start(one)
+    assert two.serves()
+    create_on(one, "t", [1, 2], **{"remote.storage.enable": "true",
+                                   "min.insync.replicas": 2})
+    for _ in range(10):
+        cluster.produce("t", [bytes(900_000)])
+    volume.fill(but=left)
+    for _ in range(10):
+        cluster.produce("t", [bytes(900_000)])
+    assert tiering.starts(two.data, "t")[1] >= 10
+    assert len(cluster.read("t")) >= 20
