@@ -131,6 +131,20 @@ static void objects_follow_each_other_without_a_gap(void **unused)
     HAS("0 20 20, 1+1");
 }
 
+/* Otherwise the deletion of the first object would remove the second. */
+static void a_doubled_command_gets_another_name(void **unused)
+{
+    char first[TIER_NAME_BYTES];
+    char second[TIER_NAME_BYTES];
+
+    (void)unused;
+    assert_false(begin_upload(0, 10));
+    (void)tier_object_name(partition()->tier->upload, first);
+    assert_false(begin_upload(0, 10));
+    (void)tier_object_name(partition()->tier->upload, second);
+    assert_string_not_equal(first, second);
+}
+
 static void a_new_leader_epoch_ends_the_upload(void **unused)
 {
     uint64_t index;
@@ -218,6 +232,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(objects_follow_each_other_without_a_gap),
+        TEST(a_doubled_command_gets_another_name),
         TEST(a_new_leader_epoch_ends_the_upload),
         TEST(uploads_wait_until_all_live_brokers_know_the_store),
         TEST(a_new_start_lifts_all_offsets_and_keeps_its_object),
