@@ -16,6 +16,9 @@ static void node_print(struct program *program, const char *line)
     snprintf(last_line, sizeof(last_line), "%s", line);
     say("  %d| %s", program->machine->id, line);
     check_log_line(line);
+    if (strstr(line, " serves at ") != NULL) {
+        world.nodes[program->machine->id].has_served = true;
+    }
 }
 
 static void node_aborted(struct program *program)
@@ -58,6 +61,7 @@ static void *node_supervise(void *arg)
         if (node->program.process == NULL && now_ms() >= node->down_until_ms) {
             say("broker %d starts", node->id);
             node->down_until_ms = now_ms() + RESTART_MS;
+            node->has_served = false;
             node_write_config(node);
             program_start(&node->program, "serve --config /config.lua");
         }

@@ -22,10 +22,24 @@ struct known {
     bool is_late;        /* its PUT has arrived after that */
 };
 
+/* The brokers' tier_object_name(), with its planted bugs; see system/link. */
+const char *program_object_name(const struct tier_object *object,
+                                char into[TIER_NAME_BYTES]);
+
 static struct known *knowns;
 static int known_count;
 static uint64_t newest_index;
 static bool is_put; /* a temporary file is being renamed */
+
+static struct known *objects_find(const char *path)
+{
+    for (int i = 0; i < known_count; i++) {
+        if (strcmp(knowns[i].path, path) == 0) {
+            return &knowns[i];
+        }
+    }
+    return NULL;
+}
 
 /* Gives the record of the row, with its previous state. */
 static struct known *objects_note(const struct tier_object *row,
@@ -46,20 +60,13 @@ static struct known *objects_note(const struct tier_object *row,
                                 .leader_epoch = leader_epoch,
                                 .due_ms = INT64_MAX};
         snprintf(known->path, sizeof(known->path), STORE "/%s",
-                 tier_object_name(row, name));
+                 program_object_name(row, name));
+        if (objects_find(known->path) != known) {
+            wrong("two uploads have the name %s", known->path);
+        }
     }
     known->seen_index = newest_index;
     return known;
-}
-
-static struct known *objects_find(const char *path)
-{
-    for (int i = 0; i < known_count; i++) {
-        if (strcmp(knowns[i].path, path) == 0) {
-            return &knowns[i];
-        }
-    }
-    return NULL;
 }
 
 /* Its records count as committed, so no client may ever see other ones. */
@@ -82,6 +89,27 @@ static void objects_check_content(struct partition *p,
     }
     for (int i = 0; i < list.count; i++) {
         check_committed(p, list.items[i]);
+    }
+    arena_reset(&arena);
+}
+
+/* Only committed records may be uploaded, and each in-sync replica has those.
+ * Until it serves, they may be in its write-ahead log or on another machine. */
+static void objects_check_replicas(const struct partition *p,
+                                   const struct topic_partition *now)
+{
+    struct arena arena = {0};
+
+    for (int32_t i = 0; i < now->isr_count; i++) {
+        const struct node *node = &world.nodes[now->isr[i]];
+
+        if (node->program.process != NULL && node->has_served &&
+            !node->is_harmed &&
+            records_on_disk(node, p, &arena).end <
+                now->tier->upload->end_offset) {
+            wrong("%s: an upload has records that the in-sync broker %d lacks",
+                  p->name, node->id);
+        }
     }
     arena_reset(&arena);
 }
@@ -111,6 +139,9 @@ static void objects_check_rows(struct partition *p,
     if (end != tier->tiered_end) {
         wrong("%s: the objects have a gap or an overlap at offset %lld",
               p->name, (long long)end);
+    }
+    if (tier->upload != NULL && tier->upload->index == (int64_t)newest_index) {
+        objects_check_replicas(p, now);
     }
     if (tier->upload != NULL &&
         objects_note(tier->upload, now->leader_epoch)->leader_epoch !=

@@ -86,6 +86,7 @@ struct node {
     int64_t down_until_ms;
     const char *wrong_setting; /* for its next start; NULL: none */
     bool is_harmed;            /* its files may lack any record */
+    bool has_served;           /* since its last start */
 };
 
 struct world {
