@@ -14,11 +14,12 @@
 enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 1200 };
 
 static const char *const bug_names[] = {
-    "none",       "mark",     "clock",        "defaults",      "swap",
-    "wal",        "sync",     "tombstone",    "place",         "standby",
-    "block",      "ack",      "open",         "no_answer",     "no_fence",
-    "lack_votes", "straddle", "short_leader", "forked_leader", "row_first",
-    "no_delay",   "no_owner"};
+    "none",        "mark",       "clock",        "defaults",      "swap",
+    "wal",         "sync",       "tombstone",    "place",         "standby",
+    "block",       "ack",        "open",         "no_answer",     "no_fence",
+    "lack_votes",  "straddle",   "short_leader", "forked_leader", "row_first",
+    "no_delay",    "no_owner",   "unstable",     "pending",       "any_state",
+    "offset_name", "self_clean", "owner_first"};
 
 static const struct topic_intent topics[] = {
     {.name = "kept", .partitions = 2, .replicas = 3, .rolls_rarely = true},
