@@ -31,7 +31,7 @@ return {
   { "no_owner owner_first", "cluster/tier/tier_sweep.c",
     "if (tier_ask_owner(sweep->tier, client, &sweep->own, &sweep->failure) !=", "if (BUG) {} else &" },
   { "no_owner", "cluster/tier/tier_sweep.c", "tier->standing == TIER_OWNED", "(BUG || &)" },
-  -- The wish, the scan and the roll for an upload each stop at uncommitted records.
+  -- The goal, the scan and the roll for an upload each stop at uncommitted records.
   { "unstable", "storage/log/log_batches.c", "log_stable_end(log)", "(BUG ? INT64_MAX : &)" },
   { "unstable", "storage/log/log_batches.c", "int64_t next =", "if (BUG) visible = log_end_mark(log); &" },
   { "unstable", "storage/log/log_tier_retain.c", "struct retain_segment *list;",
@@ -50,8 +50,9 @@ return {
   { "offset_name", "metadata/model/tier_core.c", "(unsigned long long)object->random", "BUG ? 0 : &" },
   { "offset_name", "metadata/model/tier_core.c", "(long long)object->index", "BUG ? 0 : &" },
   -- A leader deletes its object if it has lost the lead when finish_upload ends.
-  { "self_clean", "cluster/tier/tier_upload.c", "if (upload_find_row(duty) == NULL) {", [[&
+  { "self_clean", "cluster/tier/tier_upload.c", "if (upload_find_row(subtask) == NULL) {", [[&
     char path[6 + TIER_NAME_BYTES] = "/tier/";
     int unlink(const char *);
-    if (BUG && duty_topic(duty) == NULL) tier_object_name(duty->upload->draft.row, path + 6), unlink(path);]] },
+    if (BUG && subtask_topic(subtask) == NULL)
+      tier_object_name(subtask->upload->draft.row, path + 6), unlink(path);]] },
 }
