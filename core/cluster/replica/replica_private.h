@@ -114,8 +114,8 @@ struct replica {
     struct backup_bound backup_bound;
     struct wakeup *traffic;
     struct waiter flushed;
-    int64_t makes_room_until_ms; /* for a follower */
-    int64_t retention_at_ms;     /* when it is due; INT64_MAX: never */
+    int64_t asked_start;     /* a follower needs at least this local start */
+    int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
     struct env_timer retention;
     struct env_timer shed; /* see producer_state_shed() */
     bool is_shed_set;

@@ -5,7 +5,6 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/controller/controller.h"
-#include "cluster/replica/replica_room.h"
 #include "storage/log/log_txn.h"
 #include "storage/log/log_expiry.h"
 #include "storage/log/log_space.h"
@@ -21,9 +20,6 @@ enum { RETAIN_RETRY_MS = 1000 };
 
 /* From an append to the next round, if a tiered log can make room. */
 enum { RETAIN_ROOM_MS = 250 };
-
-/* A follower asks for room in each round, so this spans a few of them. */
-enum { RETAIN_FOLLOWER_ROOM_MS = 3000 };
 
 /* Runs retention within delay_ms. */
 static void replica_retain_in(struct replica *replica, int64_t delay_ms)
@@ -52,14 +48,14 @@ static bool replica_take_read(struct replica *replica)
 /* Only the leader raises the local start, so a follower asks it for room. */
 static int64_t replica_retain_tiers(struct replica *replica, int64_t wall_ms)
 {
+    struct log *log = replica->log;
     bool is_short =
-        log_tiered_end(replica->log) >= 0 &&
-        (replica_room_is_awaited(replica) || log_space_is_short(replica->log));
+        log_tiered_end(log) >= 0 &&
+        log_space_is_short(log, mirror_is_read_only(replica->mirror));
 
     replica->asks_for_room = is_short && !replica_leads(replica);
-    return log_retain_tiers(replica->log, wall_ms,
-                            is_short || env_now_ms(replica->env) <
-                                            replica->makes_room_until_ms);
+    return log_retain_tiers(
+        log, wall_ms, is_short || log_local_start(log) < replica->asked_start);
 }
 
 static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
@@ -139,8 +135,8 @@ void replica_want_room(struct replica *replica)
 
 void replica_make_room_for_follower(struct replica *replica)
 {
-    replica->makes_room_until_ms =
-        env_now_ms(replica->env) + RETAIN_FOLLOWER_ROOM_MS;
+    replica->asked_start =
+        MIN(log_local_start(replica->log) + 1, log_end_offset(replica->log));
     replica_want_room(replica);
 }
 

@@ -44,10 +44,15 @@ int64_t log_space_for_copies(const struct log *log)
                                           : log_space_of_volume(log);
 }
 
-bool log_space_is_short(const struct log *log)
+bool log_space_is_short(const struct log *log, bool is_mirrored)
 {
-    return log->config.reserve_bytes > 0 &&
-           disk_free_bytes(log->env->disk, log->folder) < log_short_bytes(log);
+    if (log->config.reserve_bytes == 0) {
+        return false;
+    }
+    return disk_free_bytes(log->env->disk, log->folder) <
+               log_short_bytes(log) ||
+           (is_mirrored &&
+            log_space_of_volume(log) < (int64_t)log->config.reserve_bytes);
 }
 
 void log_space_hurry(struct log *log)

@@ -10,8 +10,10 @@
 
 enum {
     LOG_RETAIN_OBJECTS = 1024, /* that one round may find expired */
-    /* A full disk does not close a smaller segment, to avoid tiny objects. */
+    /* A full disk seldom closes a smaller or younger segment, since the number
+     * of objects is limited. */
     LOG_ROOM_ROLL_BYTES_MIN = 1 << 20,
+    LOG_ROOM_ROLL_AGE_MS_MIN = 1000,
 };
 
 static struct retain_segment log_describe_segment(struct log *log, uint32_t at,
@@ -78,18 +80,28 @@ static bool log_roll_for_upload(struct log *log)
     return true;
 }
 
+static bool log_roll_for_room(struct log *log)
+{
+    const struct segment *active = log_active(log);
+    struct why why;
+
+    if (segment_bytes(active) >= LOG_ROOM_ROLL_BYTES_MIN &&
+        env_wall_ms(log->env) - active->created_ms >=
+            LOG_ROOM_ROLL_AGE_MS_MIN) {
+        return !log_roll(log, &why);
+    }
+    return segment_bytes(active) > 0 && log_roll_for_upload(log);
+}
+
 /* Gives up at least the oldest segment, and closes it if it is the active one.
  * The local start rises only to the end of an object, and a former leader's
  * objects end elsewhere than this log's segments. */
 static void log_make_room(struct log *log)
 {
     struct log_object object;
-    struct why why;
 
     log_space_hurry(log);
-    if (log->segment_count == 1 &&
-        (segment_bytes(log_active(log)) < LOG_ROOM_ROLL_BYTES_MIN ||
-         log_roll(log, &why))) {
+    if (log->segment_count == 1 && !log_roll_for_room(log)) {
         return;
     }
     log->local_expired_end =

@@ -214,3 +214,14 @@ def test_a_follower_that_lacks_room_makes_its_leader_give_way(
         cluster.produce("t", [bytes(900_000)])
     assert tiering.starts(two.data, "t")[1] >= 10
     assert len(cluster.read("t")) >= 20
+
+
+def test_a_small_segment_closes_for_a_full_disk(new_cluster):
+    (one,) = cluster = start(new_cluster, 1, sharing=(1,))
+    volume = Shared(one.disk, BYTES, one.folder / "taken")
+    one.spawn(**volume.start)
+    assert one.serves()
+    create_on(one, "t", [1], **{"remote.storage.enable": "true"})
+    cluster.produce("t", [b"small"])
+    volume.fill(but=2 * RESERVE)
+    tiering.await_offloaded(one.data, "t", 1)
