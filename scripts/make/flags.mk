@@ -18,6 +18,11 @@ RAFT_DIR := build/deps/raft
 RAFT := $(wildcard $(RAFT_DIR)/usr/lib/*/libraft.a $(RAFT_DIR)/usr/lib/libraft.a)
 
 # Compiling.
+if_known = $(shell $(CC) $(1) -E - < /dev/null > /dev/null 2>&1 && echo $(1))
+# Debian 12's gcc, which also builds the image and the ARM64 program, has only a
+# draft of C23.  Since gcc 15, {0} clears only the first member of a union.
+STANDARD := $(or $(call if_known,-std=c23),-std=c2x)
+UNIONS := $(call if_known,-fzero-init-padding-bits=unions)
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
     -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wunused-const-variable
 # Our constants are enums, and some take part in floating-point arithmetic.
@@ -35,12 +40,11 @@ INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-I$(RAFT_DIR)/usr/include) \
 SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1 -ftrivial-auto-var-init=pattern,-O1 -g)
 OPT := $(if $(SAN),$(SAN_OPT) -fno-omit-frame-pointer -fno-sanitize-recover=all \
     -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
-CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
+CFLAGS := $(STANDARD) -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
     -ffunction-sections -fdata-sections -Icore -Ibuild/gen $(INCLUDE)
 # gcc clears and copies structs of a few hundred bytes with `rep` instructions,
 # whose start takes longer than a call of memset() or memcpy().
-TUNE := $(shell $(CC) -mstringop-strategy=libcall -E - < /dev/null > /dev/null 2>&1 && \
-    echo -mstringop-strategy=libcall)
+TUNE := $(call if_known,-mstringop-strategy=libcall)
 # gcc compiles ASan's checks a fifth faster as calls.
 TUNE += $(if $(filter address%,$(SAN)),$(if $(findstring gcc,$(CC)), \
     --param asan-instrumentation-with-call-threshold=0))
@@ -88,11 +92,11 @@ $(OUT)/linked: $(filter %.a,$(LIBS))
 
 # Recipes.  The argument of `compile` and `link` has further flags.
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
-compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $< $(note_warnings)
+compile = $(call say,cc $<) $(CC) $(CFLAGS) $(UNIONS) $(TUNE) $(1) -MMD -MP -c -o $@ $< $(note_warnings)
 # Compiles the sources $(1) together, with the further flags $(2).  The warning finds
 # a static function that would get a later file's calls of an exported one.
 compile_unit = $(call say,cc $@) scripts/make/unit $@ '$(1)' \
-    $(CC) $(CFLAGS) $(TUNE) -Wredundant-decls $(2) $(note_warnings)
+    $(CC) $(CFLAGS) $(UNIONS) $(TUNE) -Wredundant-decls $(2) $(note_warnings)
 # An object that was built despite warnings has them in OBJECT.warnings.  With
 # -Werror only these objects are compiled again, so no warning is overlooked.
 note_warnings = $(if $(IS_STRICT),&& rm -f $@.warnings,2> $@.warnings; status=$$?; \

@@ -40,7 +40,7 @@ Name: tidemark
 Version: {version}
 Summary: A broker for Apache Kafka's clients, with a pytest fixture
 License-Expression: {licences}
-Requires-Python: >=3.9
+Requires-Python: >=3.14
 Classifier: Framework :: Pytest
 Description-Content-Type: text/markdown
 """

@@ -217,7 +217,7 @@ def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):
     write(project.root / "core/io/loop/0.c", "int number = unknown;\n")
     said = project.run("make", "run", code=2)
     assert "int number = unknown;" in said and "serving" not in said
-    assert "gcc -std=c11" in project.run("make", "run", "V=1", code=2)
+    assert "gcc -std=c2" in project.run("make", "run", "V=1", code=2)
 
 
 def test_an_error_in_a_unit_names_its_file_and_line(project):
@@ -372,7 +372,7 @@ def test_no_search_in_a_string_drops_const(tree):
     paths = [p for p in ROOT.glob("core/**/*.c") if calls.search(p.read_text())]
     assert paths
     for path in paths:
-        tree.run("gcc", "-std=c11", "-D_GNU_SOURCE", "-fsyntax-only",
+        tree.run("gcc", "-std=c2x", "-D_GNU_SOURCE", "-fsyntax-only",
                  "-Werror=discarded-qualifiers", "-include", "const.h",
                  f"-I{ROOT}/core", f"-I{ROOT}/build/gen",
                  "-I/usr/include/lua5.4",
