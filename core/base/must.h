@@ -7,8 +7,8 @@
 
 #include "base/base.h"
 
-#define must(cond)    ((cond) ? (void)0 : must_fail(__FILE__, __LINE__, #cond))
-#define unreachable() must_fail(__FILE__, __LINE__, "unreachable")
+#define must(cond)       ((cond) ? (void)0 : must_fail(__FILE__, __LINE__, #cond))
+#define must_not_reach() must_fail(__FILE__, __LINE__, "unreachable")
 
 /* Prints where and what to stderr, then aborts. Any thread. */
 NO_RETURN void must_fail(const char *file, int line, const char *what);

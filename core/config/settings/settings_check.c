@@ -28,7 +28,7 @@ static void settings_put(const struct setting *setting, void *base,
         *(uint64_t *)field = (uint64_t)number;
         break;
     default:
-        unreachable();
+        must_not_reach();
     }
 }
 
@@ -283,7 +283,7 @@ static bool settings_parse(struct settings_work *work,
     case SETTING_PEERS:
     case SETTING_SECRET:
     case SETTING_TEXTS:
-        unreachable();
+        must_not_reach();
     default:
         return settings_store_number(work, setting, given, base);
     }

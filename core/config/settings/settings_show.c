@@ -21,7 +21,7 @@ static int64_t show_number(const struct setting *setting, const void *field)
     case 8:
         return *(const int64_t *)field;
     default:
-        unreachable();
+        must_not_reach();
     }
 }
 

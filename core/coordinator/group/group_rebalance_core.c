@@ -79,7 +79,7 @@ static int32_t group_vote(const struct group_member *member,
             }
         }
     }
-    unreachable(); /* all have them all */
+    must_not_reach(); /* all have them all */
 }
 
 struct str group_select_protocol(const struct group *group)

@@ -184,7 +184,7 @@ static struct txn_verdict txn_judge_current(const struct txn_head *head,
     case TXN_ABORT:
         break;
     }
-    unreachable();
+    must_not_reach();
 }
 
 struct txn_verdict txn_rules_judge(const struct txn_head *head,

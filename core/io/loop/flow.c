@@ -108,7 +108,7 @@ static bool flow_step(struct flow *flow)
         flow->state = FLOW_WAITING;
         return false;
     }
-    unreachable();
+    must_not_reach();
 }
 
 static void flow_run(struct flow *flow)
@@ -150,7 +150,7 @@ void flow_resume(struct flow *flow, enum err err)
     case FLOW_LAST:
         break;
     }
-    unreachable();
+    must_not_reach();
 }
 
 void flow_cancel(struct flow *flow, enum err err)

@@ -198,7 +198,7 @@ static size_t row_cell_read(const uint8_t *at, struct row_cell *cell)
         cell->text = str_sub(at + 1 + sizeof(len), len);
         return 1 + sizeof(len) + len;
     }
-    unreachable();
+    must_not_reach();
 }
 
 bool rows_next(const struct rows *rows, size_t *at, struct row *out)

@@ -771,7 +771,7 @@ struct str topic_config_text(const struct topic_config *config,
             return str_of(w->text);
         }
     }
-    unreachable();
+    must_not_reach();
 }
 
 enum err topic_name_check(struct str name, struct why *why)

@@ -391,7 +391,7 @@ static enum err state_envelope(const struct state_step *step,
 {
     (void)step;
     (void)c;
-    unreachable();
+    must_not_reach();
 }
 
 static enum err state_dispatch(struct state_step *step, const struct command *c)
@@ -403,7 +403,7 @@ static enum err state_dispatch(struct state_step *step, const struct command *c)
         COMMANDS(COMMAND_APPLY)
 #undef COMMAND_APPLY
     }
-    unreachable();
+    must_not_reach();
 }
 
 /* A command can be read and still be for a program that is newer than this

@@ -550,7 +550,7 @@ static void lane_host_perform_job(struct job *job,
     case LANE_JOURNAL:
     case LANE_PROBE:
     case LANE_TRIM:
-        unreachable();
+        must_not_reach();
     }
 }
 

@@ -96,7 +96,7 @@ static struct api_setting *shown_find(const struct shown_list *list,
             return &list->items[i];
         }
     }
-    unreachable();
+    must_not_reach();
 }
 
 static struct api_setting *shown_append(struct shown_list *list,

@@ -147,7 +147,7 @@ static void log_compact_run(struct work *work)
     case COMPACT_IDLE:
     case COMPACT_DECLINES:
     default:
-        unreachable();
+        must_not_reach();
     }
 }
 

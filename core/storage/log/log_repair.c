@@ -104,7 +104,7 @@ static void log_repair_work(struct work *work)
     case REPAIR_WAITS:
     case REPAIR_IDLES:
     default:
-        unreachable();
+        must_not_reach();
     }
 }
 

@@ -79,7 +79,7 @@ static int live_bind(sqlite3_stmt *insert, int place,
     case JSONTREE_OBJECT:
         return live_bind_tree(insert, place, value);
     }
-    unreachable();
+    must_not_reach();
 }
 
 /* Inserts a row for each offset of a range of live.queues. A range is an array
