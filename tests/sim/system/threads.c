@@ -13,7 +13,7 @@ enum {
     STACK_BYTES = 1 << 20,
     WAKE_US_MAX = 100,
     PAUSE_LOOK_US = 50000,
-    LOCALS_BYTES_MAX = 4096
+    LOCALS_BYTES_MAX = 8192
 };
 
 /* Lies in the memory of its process. */
