@@ -115,7 +115,7 @@ ifeq ($(GATE),quick)
 	@tests/it/setup
 else
 	@scripts/deps test-more lint && tests/it/setup && tests/it/setup web && \
-	    tests/it/setup-configs && tests/it/setup-libraft && tests/lint/run --setup
+	    tests/it/setup-libraft && tests/lint/run --setup
 endif
 unit-programs: $(UNIT) $(if $(filter address%,$(SAN)),$(FUZZERS))
 	$(check_plain_unit)

@@ -1,12 +1,6 @@
 """The driver of kafka-python, for 2.0.2 and 3 alike (see README.md)."""
 import contextlib
-import importlib.metadata
 import sys
-
-if importlib.metadata.version("kafka-python") == "2.0.2":
-    # The six that 2.0.2 carries cannot be imported from Python 3.12 on.
-    import six
-    sys.modules["kafka.vendor.six.moves"] = six.moves
 
 import kafka
 from kafka.admin import (

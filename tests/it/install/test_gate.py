@@ -369,7 +369,7 @@ def test_a_c_file_is_linted_again_only_after_a_change(tmp_path):
         '#!/bin/sh\n[ "$1" = --version ] || touch linted')
     (tmp_path / "bin/cppcheck").chmod(0o755)
     (tmp_path / "core/a.c").write_text(
-        '#include "a.h"\nint a(void) { return 1 / SIZE; }\n')
+        '#include "a.h"\nint a(void) { return 6 / SIZE; }\n')
     (tmp_path / "core/a.h").write_text('#include "b.h"\n')
 
     def lint(size, **env):

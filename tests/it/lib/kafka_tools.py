@@ -6,7 +6,7 @@ import clients
 from clients import java
 
 TOOLS = "org.apache.kafka.tools."
-CONFIGS = "kafka.admin.ConfigCommand"  # of setup-configs
+CONFIGS = "ConfigCommand"
 # The scripts by which users know them.
 SCRIPTS = {
     CONFIGS: "kafka-configs",
@@ -40,10 +40,7 @@ GROUPS = "consumer.group.ConsumerGroupCommand"
 
 def tool(name, *args, data=None, code=0):
     """What a tool prints; where it is to fail, with its complaints."""
-    command = java(
-        name if name == CONFIGS else TOOLS + name, *map(str, args))
-    command[command.index("-cp") + 1] += (
-        f":{clients.ROOT}/build/kafka-configs/libs/*")
+    command = java(TOOLS + name, *map(str, args))
     done = subprocess.run(
         command, input=data, text=True, capture_output=True, timeout=60)
     assert done.returncode == code, done.stderr[-4000:]

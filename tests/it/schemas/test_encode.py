@@ -136,8 +136,8 @@ def random_avro(luck, names, depth=0):
              lambda: uuid.UUID(bytes=luck.randbytes(16))),
             ({"type": "enum", "name": name, "symbols": ["A", "B"]},
              lambda: luck.choice("AB")),
-            ({"type": "fixed", "name": name, "size": scale},
-             lambda: luck.randbytes(scale)),
+            ({"type": "fixed", "name": name, "size": scale + 1},
+             lambda: luck.randbytes(scale + 1)),
             (logical("decimal", "bytes", precision=20, scale=scale), amount),
             (logical("decimal", "fixed", name=name, size=11, precision=20,
                      scale=scale), amount)])

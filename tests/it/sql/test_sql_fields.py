@@ -1,17 +1,16 @@
 """Fields of JSON in `records`: SQLite's results, in little memory.
 
 SQL_SEEDS=100 compares more queries with SQLite's own operators."""
-import contextlib
 import json
 import os
 import random
-import sqlite3
 import subprocess
 
 import pytest
 
 import clients
 from calls import append, create
+from plain_sqlite import as_stored, plain_answers
 from records import batch
 from serving import serving
 from sql_command import ask, rows
@@ -121,22 +120,6 @@ def answer(site, text):
             for line in done.stdout.splitlines()]
 
 
-def plain_answer(db, text):
-    try:
-        cursor = db.execute(text)
-        return [[(column[0], value) for column, value
-                 in zip(cursor.description, row, strict=True)]
-                for row in cursor]
-    except sqlite3.OperationalError as error:
-        return str(error)
-
-
-def as_stored(value):
-    with contextlib.suppress(AttributeError, TypeError, UnicodeDecodeError):
-        return value if b"\0" in value else value.decode()
-    return value
-
-
 @pytest.mark.parametrize("seed", range(int(os.environ.get("SQL_SEEDS", "2"))))
 def test_random_queries_of_fields_agree_with_sqlite(site, seed):
     luck, name = random.Random(seed), f"random{seed}"
@@ -146,31 +129,27 @@ def test_random_queries_of_fields_agree_with_sqlite(site, seed):
         values[60:60] = luck.sample(ODD, 3)
         keys += [b"1"] * 3
     fill(site, name, values, key=keys, headers=[("a", b"1")])
-    with contextlib.closing(sqlite3.connect(":memory:")) as db:
-        db.text_factory = as_stored
-        db.execute("create table records(topic text, offset integer, key text,"
-                   " value text, decoded text, headers text)")
-        db.executemany(
+    queries = [query(luck, name) for _ in range(100)]
+    for text, plain in zip(queries, plain_answers(
+            "create table records(topic text, offset integer, key text,"
+            " value text, decoded text, headers text)",
             "insert into records values (?, ?, ?3, ?4, ?4, '{\"a\":\"1\"}')",
             [(name, i, as_stored(key), as_stored(value)) for i, (key, value)
-             in enumerate(zip(keys, values, strict=True))])
-        for text in (query(luck, name) for _ in range(100)):
-            plain = plain_answer(db, text)
-            if "b'" not in repr(plain):  # --json spells such bytes otherwise
-                assert repr(answer(site, text)) == repr(plain), text
+             in enumerate(zip(keys, values, strict=True))],
+            queries), strict=True):
+        if "b'" not in repr(plain):  # --json spells such bytes otherwise
+            assert repr(answer(site, text)) == repr(plain), text
 
 
 def test_each_unusual_value_gives_the_result_or_error_of_sqlite(site):
     fill(site, "odd", ODD)
-    with contextlib.closing(sqlite3.connect(":memory:")) as db:
-        db.execute("create table records(topic, offset, value)")
-        db.executemany("insert into records values ('odd', ?, ?)",
-                       enumerate(map(as_stored, ODD)))
-        for offset in range(len(ODD)):
-            for result in ("hex(value ->> 'a')", "json_valid(value)"):
-                text = (f"select {result} from records where topic = 'odd' and"
-                        f" offset = {offset}")
-                assert answer(site, text) == plain_answer(db, text), ODD[offset]
+    queries = [f"select {result} from records where topic = 'odd' and"
+               f" offset = {offset}" for offset in range(len(ODD))
+               for result in ("hex(value ->> 'a')", "json_valid(value)")]
+    assert [answer(site, text) for text in queries] == plain_answers(
+        "create table records(topic, offset, value)",
+        "insert into records values ('odd', ?, ?)",
+        list(enumerate(map(as_stored, ODD))), queries)
 
 
 @pytest.fixture(scope="module")

@@ -51,7 +51,7 @@ FENCED = {
         "commit": ("PRODUCER_FENCED", "PRODUCER_FENCED", False),
         "send": ("INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED", False)},
     "franz-go": {
-        "commit": ("PRODUCER_FENCED", "ok", False),
+        "commit": ("PRODUCER_FENCED", "PRODUCER_FENCED", False),
         "send": ("INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED", False)},
     "sarama": {
         "commit": ("code 90 fatal", "code 90 fatal", False),
@@ -70,8 +70,8 @@ TIMED_OUT = {
         "commit": ("ProducerFencedError", "KafkaError", False),
         "send": ("InvalidProducerEpochError", ANY, ANY)},
     "franz-go": {
-        "commit": ("PRODUCER_FENCED" if clients.OURS else "INVALID_TXN_STATE",
-                   "ok", False),
+        "commit": FENCED["franz-go"]["commit"] if clients.OURS else (
+            "INVALID_TXN_STATE", "INVALID_TXN_STATE", False),
         "send": ("INVALID_PRODUCER_EPOCH", "ok", True)},
 }
 
