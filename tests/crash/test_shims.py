@@ -31,7 +31,7 @@ def append(size):
     return result(c.write(fd, data, c_long(size)))
 def nowait(at, size):
     part = (c_long * 2)(ctypes.addressof(data), size)
-    return result(c.preadv2(opened(), part, 1, c_long(at), os.RWF_NOWAIT))
+    return result(c.preadv2(opened(), part, 1, c_long(at), 8))  # RWF_NOWAIT
 def sendfile(at, size):
     return result(c.sendfile(os.pipe()[1], opened(), byref(c_long(at)),
                              c_long(size)))

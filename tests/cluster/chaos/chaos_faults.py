@@ -6,6 +6,8 @@ rolled back, unreadable, crawling or full until the cluster is healthy again,
 and no replica outside the ISR is made leader."""
 import collections
 import contextlib
+import ctypes
+import errno
 import math
 import os
 import pathlib
@@ -69,7 +71,7 @@ def open_lua_worker(nodes):
                 b") ")[2].split()
             if (int(parent) in by_pid and state != b"T"
                     and b"--pipeline" in (path / "cmdline").read_bytes()):
-                return by_pid[int(parent)], os.pidfd_open(int(path.name))
+                return by_pid[int(parent)], os.open(path, os.O_RDONLY)
     return None
 
 
@@ -275,8 +277,10 @@ class Faults:
     def harm_lua_worker(self):
         """A pause may outlast the worker's transaction and its leader."""
         def send(number):
-            with contextlib.suppress(ProcessLookupError):
-                signal.pidfd_send_signal(worker, number)
+            """Some builds of Python lack this call."""
+            libc = ctypes.CDLL(None, use_errno=True)
+            if libc.pidfd_send_signal(worker, int(number), None, 0):
+                assert ctypes.get_errno() == errno.ESRCH, ctypes.get_errno()
 
         def end():
             send(signal.SIGCONT)
