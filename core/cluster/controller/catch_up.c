@@ -144,6 +144,7 @@ static void catch_up_fail_late(const struct controller *controller,
             list_push(&late, node);
         }
     }
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     while (!list_is_empty(&late)) {
         catch_up_answer(catch_up_barrier(late.next), controller->closing
                                                          ? ERR_STOPPING

@@ -216,6 +216,7 @@ static void forward_turn(struct env_task *task)
         list_move(&forward->tickets, &due);
     }
     list_move(&forward->fresh, &due);
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     while ((node = list_pop(&due)) != NULL) {
         list_push(&forward->tickets, node);
         forward_step(container_of(node, struct forward_ticket, node), &view);

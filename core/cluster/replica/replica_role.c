@@ -255,6 +255,7 @@ void replica_take_role(struct replica *replica,
     copy_assign(replica, partition, is_new);
     replica_review_damage(replica);
     if (is_new && core->role == REPLICA_LEADER) {
+        must(partition != NULL);
         replica_begin_epoch(replica);
         replica_end_spans(replica, partition->tier);
     } else if (is_new) {

@@ -65,13 +65,16 @@ static enum err survey_check(struct tier *tier, struct store_client *client,
 static void survey_run(struct store_job *job, struct store_client *client)
 {
     struct tier_survey *s = container_of(job, struct survey_job, job)->survey;
-    int32_t at;
 
-    while (!s->has_failed && (!s->is_enough || s->next == 0) &&
-           (at = s->next++) < s->count) {
-        struct surveyed *item = &s->items[at];
+    while (!s->has_failed && (!s->is_enough || s->next == 0)) {
+        int32_t at = s->next++;
         struct store_failure failure;
+        struct surveyed *item;
 
+        if (at >= s->count) {
+            return;
+        }
+        item = &s->items[at];
         /* One failure is common, and wrong bytes may come from the network. */
         item->err = survey_check(s->tier, client, item);
         item->err = item->err ? survey_check(s->tier, client, item) : ERR_NONE;

@@ -417,7 +417,7 @@ static const char *finding_mask(const struct finding *f, struct arena *arena)
         return "the same mask";
     }
     if (str_eq(path, f->secret.hidden.field)) {
-        return trail->is_certain ||
+        return trail->is_certain || trail->from == NULL ||
                        trail->from->node->resource != RESOURCE_PIPELINE
                    ? "the same mask"
                    : "the same mask, also for the fields that are made from "

@@ -5,6 +5,7 @@
 #include "io/store/store_private.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "io/loop/clock.h"
 
 #include <curl/curl.h>
@@ -360,6 +361,7 @@ enum err store_curl_send(struct store_client *client,
         return ERR_DISK;
     }
     connection = client->connection;
+    must(connection != NULL);
     headers = transfer_list_headers(exchange);
     transfer_configure(&t, connection->easy, headers);
     if (libcurl.multi_add_handle(connection->multi, connection->easy) ==

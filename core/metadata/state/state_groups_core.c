@@ -206,8 +206,9 @@ enum err state_commit_offsets(struct state_step *step,
 
     for (int32_t i = 0; i < c->commits_count; i++) {
         const struct command_commit_offsets_commit *command = &c->commits[i];
+        bool is_reset = reset != end && reset->commit == i;
 
-        commit.is_reset = reset != end && reset->commit == i;
+        commit.is_reset = is_reset;
         commit.command = command;
         commit.refused = state_is_coordinator(step->state, command->group_id,
                                               command->coordinator_epoch)
@@ -224,7 +225,7 @@ enum err state_commit_offsets(struct state_step *step,
         for (int32_t j = 0; j < command->topics_count; j++) {
             state_commit_topic(&commit, &command->topics[j]);
         }
-        if (commit.is_reset) {
+        if (is_reset) {
             struct author by;
 
             AUTHOR_COPY(&by, &reset->by);

@@ -210,6 +210,7 @@ static void homes_check(struct env_timer *timer)
 
     list_init(&due);
     list_move(&homes->watched, &due);
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     while ((node = list_pop(&due)) != NULL) {
         struct home *home = container_of(node, struct home, watched);
 

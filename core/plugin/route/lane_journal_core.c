@@ -292,6 +292,7 @@ void lane_journaled(struct lane *lane, uint64_t number, enum err err,
                           container_of(node, struct lane_journal_write, node),
                           err, out);
     }
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     list_each_safe(node, &failed)
     {
         lane_journal_end(

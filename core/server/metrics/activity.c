@@ -24,6 +24,7 @@ static void activity_notify(struct activity *activity, bool is_traffic)
 
     list_init(&due);
     list_move(&activity->waiters, &due);
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     while ((node = list_pop(&due)) != NULL) {
         struct activity_waiter *waiter =
             container_of(node, struct activity_waiter, node);

@@ -317,6 +317,7 @@ static void store_answer(struct call *call)
     }
     list_init(&taken);
     list_move(&loop->taken, &taken);
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     while ((node = list_pop(&taken)) != NULL) {
         struct queue_writer *writer =
             container_of(node, struct queue_writer, node);

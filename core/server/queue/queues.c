@@ -97,6 +97,7 @@ static void queues_follow(struct env_task *task)
     while ((node = list_pop(&touched)) != NULL) {
         hosted_queue_follow(container_of(node, struct hosted_queue, node));
     }
+    /* NOLINTNEXTLINE(*StackAddressEscape): the local list ends empty */
     if (loop->is_closing && map_count(&loop->groups) == 0) {
         env_soon(loop->env, task);
     }

@@ -62,6 +62,7 @@ bool log_find_object(const struct log *log, int64_t offset,
 {
     struct log_objects one = {.from = offset, .items = out, .capacity = 1};
 
+    *out = (struct log_object){0};
     log_list_objects(log, &one);
     return one.count == 1 && out->first_offset <= offset;
 }
@@ -70,7 +71,7 @@ void log_each_object(const struct log *log, int64_t from, int64_t to,
                      void (*each)(void *arg, const struct log_object *object),
                      void *arg)
 {
-    struct log_object items[LOG_TIER_PAGE];
+    struct log_object items[LOG_TIER_PAGE] = {0};
     struct log_objects page = {
         .from = from, .items = items, .capacity = LOG_TIER_PAGE};
 

@@ -83,7 +83,7 @@ def test_offsets_are_reset(bootstrap, topic, fill, raw, tmp_path, ours, how,
     scope = ["--topic", topic]
     if how[0] == "--to-datetime":
         when = datetime.datetime.fromtimestamp(
-            (first + how[1] * MINUTE) / 1000, datetime.timezone.utc)
+            (first + how[1] * MINUTE) / 1000, datetime.UTC)
         how = [how[0], when.strftime("%Y-%m-%dT%H:%M:%S.000")]
         same = [*same, how[1]]
     elif how[0] == "--from-file":

@@ -18,7 +18,7 @@ from serving import read
 
 pytestmark = pytest.mark.ours
 
-UTC = datetime.timezone.utc
+UTC = datetime.UTC
 SECONDS = 1606298400  # 2020-11-25 10:00:00
 PER_SECOND = {"millis": 10**3, "micros": 10**6, "nanos": 10**9}
 STAMPS = {f"{place}timestamp_{unit}": SECONDS * count + count // 4
