@@ -390,7 +390,10 @@ enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
                             int64_t high, struct why *why)
 {
     struct log_pass pass = {notes, MAX(segment->base, notes->from), INT64_MAX};
-    enum err err = log_replay_batches(&pass, segment, high, why);
+    /* A repair asks for the state at the base of an unreadable segment. */
+    enum err err = pass.offset < notes->end
+                       ? log_replay_batches(&pass, segment, high, why)
+                       : ERR_NONE;
 
     log_replay_step(&pass, MIN(high, notes->end));
     if (pass.doubt_from < INT64_MAX && notes->aborts != NULL &&

@@ -4,6 +4,7 @@ repair."""
 import calls
 import pytest
 import records
+import txn
 from damage import segment_files, wait_whole
 from placing import place
 from sick_disks import start_with_disks
@@ -88,3 +89,24 @@ def test_nobody_is_told_to_give_up_the_only_copy(new_cluster):
     cluster = new_cluster(1)
     crash_with_an_unreadable_tail(cluster)
     assert not folders.unreadable_file(cluster[1])
+
+
+def test_a_log_with_transactions_is_repaired_although_its_damage_grows(
+        new_cluster):
+    """No reader finds the later bad sectors before the repair does."""
+    cluster = new_cluster(3, **{"storage.scan_rate": 0})
+    disk, one, two = start_with_disks(cluster)[1], cluster[1], cluster[2]
+    path = write(cluster, (1, 2))
+    with txn.Producer(one.bootstrap, "a") as producer:
+        producer.init().send("t", b"last")
+        producer.commit().await_markers()
+    two.stop()
+    disk.fail_reads(path, 0, 4096)
+    with one.connect() as connection:
+        until("it finds the damage", lambda: calls.fetch(connection, "t", 0)
+              and "damage:" in one.told())
+    disk.fail_reads(path)
+    cluster.start(two)
+    until("it has repaired its copy", lambda: "repaired" in one.told())
+    wait_whole(cluster, "t", (one, two))
+    assert folders.values(cluster, "t")[:len(VALUES)] == VALUES
