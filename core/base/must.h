@@ -7,7 +7,8 @@
 
 #include "base/base.h"
 
-#define must(cond)       ((cond) ? (void)0 : must_fail(__FILE__, __LINE__, #cond))
+#define must(cond) ((cond) ? (void)0 : must_fail(__FILE__, __LINE__, #cond))
+
 #define must_not_reach() must_fail(__FILE__, __LINE__, "unreachable")
 
 /* Prints where and what to stderr, then aborts. Any thread. */

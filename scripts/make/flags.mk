@@ -58,7 +58,7 @@ QUICK_LINKER := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 LIBC := -lc -lm -ldl -lrt -lpthread
 libs = $(filter-out $(LIBC),$(filter -L% -l%,$(shell pkg-config --libs $(1))))
 # Replaces each -lNAME of the flags $(1) by its archive, if the system has one.
-# The distribution's compiler answers, since only its libstdc++ has a known licence.
+# It asks the distribution's compiler: a release must name the licence of libstdc++.
 archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,lib%,$(filter -l%,$(l))), \
     $(wildcard $(patsubst -L%,%/$(n).a,$(filter -L%,$(1)))) \
     $(filter /%,$(shell PATH=/usr/bin:$$PATH; \

@@ -277,7 +277,7 @@ class Faults:
     def harm_lua_worker(self):
         """A pause may outlast the worker's transaction and its leader."""
         def send(number):
-            """Some builds of Python lack this call."""
+            """Some builds of Python lack signal.pidfd_send_signal()."""
             libc = ctypes.CDLL(None, use_errno=True)
             if libc.pidfd_send_signal(worker, int(number), None, 0):
                 assert ctypes.get_errno() == errno.ESRCH, ctypes.get_errno()

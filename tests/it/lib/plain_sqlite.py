@@ -1,5 +1,5 @@
-"""The answers of the SQLite that the broker links. A Python of another origin
-than the distribution has its own version, so the distribution's Python asks."""
+"""Runs queries on the SQLite library that the broker links. It uses the
+distribution's Python, because other builds bring their own SQLite."""
 import contextlib
 import pickle
 import sqlite3
