@@ -410,6 +410,14 @@ int fdatasync(int fd)
     return sync_file(fd, SYS_fdatasync, "fdatasync");
 }
 
+/* It saves nothing, but it takes a late error away from the next sync. */
+int sync_file_range(int fd, off64_t position, off64_t bytes, unsigned flags)
+{
+    return fails_late(fd)
+               ? -1
+               : (int)syscall(SYS_sync_file_range, fd, position, bytes, flags);
+}
+
 /* Its path is the folder's, with "/(volume)" added. */
 int syncfs(int fd)
 {

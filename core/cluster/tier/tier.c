@@ -49,7 +49,10 @@ struct tier *tier_open(const struct tier_options *options)
     tier_cache_init(tier);
     tier_tasks_init(tier);
     if (options->store != NULL) {
-        tier->store = store_open(options->store);
+        struct store_options store = *options->store;
+
+        store.data_folder = options->data_folder;
+        tier->store = store_open(&store);
         tier->readers =
             store_pool_open(tier->store, tier->loop, "tier-read", TIER_READERS);
         tier->writers = store_pool_open(tier->store, tier->loop, "tier-write",

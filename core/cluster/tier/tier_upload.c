@@ -12,8 +12,13 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "io/loop/clock.h"
 #include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
+
+#include <sched.h>
+
+enum { UPLOAD_STEP_BYTES = 64 << 10 }; /* between two yields */
 
 struct tier_upload {
     struct subtask *subtask;
@@ -28,7 +33,9 @@ struct tier_upload {
     struct log_batches batches;
     struct store_job put;
     struct store_body body;
-    uint8_t *block;
+    const struct trailer_block *block; /* the one in `buffer`, or NULL */
+    uint8_t *buffer;
+    int64_t next_yield_us;
     struct owner own;
     bool is_unreadable; /* on this disk, so a retry would not help */
     enum err err;
@@ -51,8 +58,25 @@ void upload_free(struct tier_upload *upload)
     sorted_list_item_unref(upload->stored);
     object_fini(&upload->draft);
     mem_free(upload->ranges);
-    mem_free(upload->block);
+    mem_free(upload->buffer);
     mem_free(upload);
+}
+
+/* The kernel lets a busy thread keep its core for milliseconds, and an append
+ * needs the core several times. So an upload yields between small steps. It
+ * then works for as long as it has waited, so that a busy broker still uploads.
+ */
+static void upload_yield(struct tier_upload *upload)
+{
+    int64_t before_us = clock_now_us();
+
+    if (before_us >= upload->next_yield_us) {
+        int64_t after_us;
+
+        (void)sched_yield();
+        after_us = clock_now_us();
+        upload->next_yield_us = after_us + (after_us - before_us);
+    }
 }
 
 /* ---- on a reader thread ---- */
@@ -76,6 +100,7 @@ static bool upload_take(struct log_batches *batches,
         !object_add(&upload->draft, header, batch)) {
         return false;
     }
+    upload_yield(upload);
     if (follows) {
         last->bytes += place->bytes;
     } else {
@@ -117,8 +142,7 @@ static enum err upload_read_block(struct tier_upload *upload,
     uint32_t filled = 0;
     enum err err = ERR_NONE;
 
-    mem_free(upload->block);
-    upload->block = mem_alloc(block->bytes);
+    upload->buffer = mem_realloc(upload->buffer, block->bytes);
     for (uint32_t i = 0; !err && filled < block->bytes; i++) {
         struct log_range part = upload->ranges[i];
         uint32_t skipped = (uint32_t)MIN(skip, part.bytes);
@@ -126,12 +150,13 @@ static enum err upload_read_block(struct tier_upload *upload,
         skip -= skipped;
         part.position += skipped;
         part.bytes = MIN(part.bytes - skipped, block->bytes - filled);
-        err = log_range_read(&part, upload->block + filled, why);
+        err = log_range_read(&part, upload->buffer + filled, why);
         filled += part.bytes;
     }
-    if (!err && crc32c(0, upload->block, block->bytes) != block->crc) {
+    if (!err && crc32c(0, upload->buffer, block->bytes) != block->crc) {
         err = why_set(why, ERR_DAMAGED, "a segment has changed meanwhile");
     }
+    upload->block = err ? NULL : block;
     upload->is_unreadable = err != ERR_NONE;
     return err;
 }
@@ -153,9 +178,12 @@ static enum err upload_read(struct store_body *body, uint64_t position,
     while (position >= (uint64_t)block->position + block->bytes) {
         block++;
     }
-    err = upload_read_block(upload, block, why);
+    err = block == upload->block ? ERR_NONE
+                                 : upload_read_block(upload, block, why);
+    upload_yield(upload);
     position -= block->position;
-    *out = str_sub(upload->block + position, block->bytes - position);
+    *out = str_sub(upload->buffer + position,
+                   MIN(block->bytes - position, (uint64_t)UPLOAD_STEP_BYTES));
     return err;
 }
 
@@ -165,6 +193,7 @@ static void upload_put(struct store_job *job, struct store_client *client)
     const struct tier_object *row = upload->draft.row;
     char name[TIER_NAME_BYTES];
 
+    upload->block = NULL;
     upload->body =
         (struct store_body){.bytes = (uint64_t)row->bytes + row->trailer_bytes,
                             .read = upload_read};

@@ -137,10 +137,36 @@ static void folder_sweep(const struct store *store)
     mem_free(folder);
 }
 
+static bool folder_shares_volume(const struct store *store, int fd)
+{
+    struct stat data;
+    struct stat file;
+
+    return store->options.data_folder != NULL &&
+           stat(store->options.data_folder, &data) == 0 &&
+           fstat(fd, &file) == 0 && data.st_dev == file.st_dev;
+}
+
+/* Waits until the disk has taken the bytes so far. A later fsync() would not
+ * report this call's error again. */
+static enum err folder_write_back(struct store *store, int fd, const char *path,
+                                  struct store_failure *failure)
+{
+    unsigned flags = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+
+    return sync_file_range(fd, 0, 0, flags) == 0 || errno == ENOSYS
+               ? ERR_NONE
+               : folder_fail(store, "write", path, failure);
+}
+
+/* On the broker's own volume, the syncs of producers would wait behind a whole
+ * object. So there it goes to the disk piece by piece. */
 static enum err folder_fill(struct store *store, int fd, const char *path,
                             struct store_body *body,
                             struct store_failure *failure)
 {
+    bool is_paced = folder_shares_volume(store, fd);
+    uint64_t written_back = 0;
     struct str rest = {0};
 
     for (uint64_t position = 0; position < body->bytes;) {
@@ -149,6 +175,10 @@ static enum err folder_fill(struct store *store, int fd, const char *path,
 
         if (!err && rest.len == 0) {
             err = store_read_body(body, position, &rest, failure);
+        }
+        if (!err && is_paced && position - written_back >= FOLDER_PIECE_BYTES) {
+            err = folder_write_back(store, fd, path, failure);
+            written_back = position;
         }
         if (err) {
             return err;

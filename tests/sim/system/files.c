@@ -319,6 +319,13 @@ static int files_sync(int fd)
 REPLACE(fsync, files_sync);
 REPLACE(fdatasync, files_sync);
 
+/* It makes nothing durable. */
+static int files_write_back(void)
+{
+    return 0;
+}
+REPLACE(sync_file_range, files_write_back);
+
 static int files_truncate(int fd, uint64_t bytes)
 {
     files_begin_removal(files_find(fd)->disk, files_find(fd)->path);
