@@ -49,9 +49,9 @@ struct segment {
     _Atomic bool is_retired;
     _Atomic int64_t end_offset; /* of the last batch; base if there is none */
     _Atomic int64_t end_checked_ns; /* the file's time when that was checked */
+    _Atomic int64_t next_fresh_ms;
     /* The owner's: */
-    uint64_t next_fresh_from; /* and since when: */
-    int64_t next_fresh_ms;
+    uint64_t next_fresh_from; /* written at next_fresh_ms */
     int64_t first_timestamp;  /* of the first batch; -1: none */
     int64_t created_ms;       /* wall clock: for batches without timestamps */
     uint64_t unindexed_bytes; /* appended since the last index entry */
