@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "storage/log/log_change.h"
+#include "storage/log/log_tier.h"
 #include "cluster/replica/replica_room.h"
 
 enum { FOLLOWER_CUTS_PER_TURN = 256 };
@@ -254,6 +255,15 @@ static bool follower_batches_fit(struct str rest, int64_t next_offset)
                                bytes_get_i64(rest.ptr) >= next_offset);
 }
 
+/* A tiered log frees only committed records below all open transactions. If the
+ * commit or the transaction's end needs this follower, a full disk would never
+ * get room again. */
+static bool follower_is_urgent(const struct replica *replica)
+{
+    return log_tiered_end(replica->log) >= 0 &&
+           !replica_core_has_enough(&replica->core);
+}
+
 static enum err follower_append(struct replica *replica,
                                 const struct copy_reply_update *update)
 {
@@ -273,7 +283,12 @@ static enum err follower_append(struct replica *replica,
         err = follower_rewind(replica, first.base_offset);
     }
     replica_want_retention(replica);
-    return err ? err : log_copy(replica->log, batches, update->epoch);
+    if (err) {
+        return err;
+    }
+    return follower_is_urgent(replica)
+               ? log_copy_urgently(replica->log, batches, update->epoch)
+               : log_copy(replica->log, batches, update->epoch);
 }
 
 static void follower_wait_for_room(struct copy *copy)

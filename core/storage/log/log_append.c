@@ -605,7 +605,15 @@ static void log_write_queue(struct log *log)
     log_write_flush(log); /* of what was written before */
 }
 
-enum err log_append_now(struct log *log, struct log_append *appends, int count)
+static bool log_fits_half_reserve(const struct log *log, uint32_t bytes)
+{
+    return disk_free_bytes(log->env->disk, log->folder) >=
+           (uint64_t)(log->config.reserve_bytes / 2 +
+                      atomic_load(&log_unwritten_bytes) + bytes);
+}
+
+enum err log_append_now(struct log *log, struct log_append *appends, int count,
+                        bool is_urgent)
 {
     uint32_t bytes = 0;
 
@@ -613,7 +621,8 @@ enum err log_append_now(struct log *log, struct log_append *appends, int count)
     for (int i = 0; i < count; i++) {
         bytes += appends[i].bytes;
     }
-    if (!log_take_room(log, bytes)) {
+    if (!log_take_room(log, bytes) &&
+        !(is_urgent && log_fits_half_reserve(log, bytes))) {
         log_tell_full(log);
         return ERR_FULL;
     }

@@ -9,7 +9,7 @@ int64_t log_upload_end(const struct log *log)
     int64_t safe_end = MIN(log_stable_end(log), log_flushed_end(log));
 
     return MAX(log_segment_base(log, safe_end),
-               MIN(safe_end, log->local_expired_end));
+               MIN(MIN(safe_end, log->stalled_end), log->local_expired_end));
 }
 
 static enum err log_batches_damaged(int64_t offset, struct why *why)

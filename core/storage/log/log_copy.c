@@ -1,6 +1,8 @@
 /* log_copy.c - checks the batches of a leader or a mirror, and writes them. */
 #include "storage/log/log_private.h"
 
+#include "storage/log/log_tier.h"
+
 enum { LOG_COPY_BATCHES = 256, LOG_SLICE_BYTES = 1 << 20 }; /* in one write */
 
 struct log_copy {
@@ -40,7 +42,8 @@ void log_sync_for(struct log *log, uint64_t client)
     flush_for(&log->flush, client);
 }
 
-enum err log_copy(struct log *log, struct str batches, int32_t epoch_max)
+static enum err log_copy_all(struct log *log, struct str batches,
+                             int32_t epoch_max, bool is_urgent)
 {
     struct log_copy copy = {.rest = batches,
                             .offset = log->end_offset,
@@ -58,12 +61,23 @@ enum err log_copy(struct log *log, struct str batches, int32_t epoch_max)
             count += !err;
         }
         if (count > 0) {
-            enum err written = log_append_now(log, appends, count);
+            enum err written = log_append_now(log, appends, count, is_urgent);
 
             err = written ? written : err;
         }
     }
     return err == ERR_TORN ? ERR_NONE : err;
+}
+
+enum err log_copy(struct log *log, struct str batches, int32_t epoch_max)
+{
+    return log_copy_all(log, batches, epoch_max, false);
+}
+
+enum err log_copy_urgently(struct log *log, struct str batches,
+                           int32_t epoch_max)
+{
+    return log_copy_all(log, batches, epoch_max, true);
 }
 
 enum err log_mirror(struct log *log, uint8_t *batches, uint32_t bytes,

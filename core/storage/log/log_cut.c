@@ -48,6 +48,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log->must_roll = false;
     log->expired_end = 0;
     log->local_expired_end = 0;
+    log->stalled_end = 0;
     log_aborts_toggle(log);
     log_publish(log);
     log_damage_trim(log);

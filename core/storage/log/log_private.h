@@ -180,6 +180,8 @@ struct log {
     int64_t expired_end;
     _Atomic(struct log_tier *) tier; /* NULL: it was never tiered */
     int64_t local_expired_end;
+    int64_t seen_safe_end;  /* when it last made room */
+    int64_t stalled_end;    /* a safe end that it has seen twice in a row */
     int64_t may_roll_at_ms; /* for local retention */
     /* Dropped segments that reach it stay as *.cut files; 0: none do. */
     int64_t keeps_from;
@@ -299,9 +301,9 @@ void log_append_write_queued(struct log *log);
 /* Everything that can be written is. */
 void log_append_stop(struct log *log);
 /* Writes checked batches at once; done() is not called. Errors: ERR_FULL (also
- * at the reserve), ERR_LIMIT, ERR_DISK. */
+ * at the reserve, or with is_urgent at half of it), ERR_LIMIT, ERR_DISK. */
 MUST_USE enum err log_append_now(struct log *log, struct log_append *appends,
-                                 int count);
+                                 int count, bool is_urgent);
 /* What is queued is answered with err. */
 void log_append_drop(struct log *log, enum err err);
 struct point_file *log_state_file(struct log *log, const char *name,

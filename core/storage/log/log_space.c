@@ -11,6 +11,8 @@ enum { LOG_SPACE_HURRY_MS = 60000 };
 /* With less room for copies, the largest batch may have to wait. */
 enum { LOG_SPACE_SHORT_BYTES = 128 << 20 };
 
+enum { LOG_SPACE_SMALL_BYTES = 1 << 20 };
+
 struct log_space log_space_after(struct log *log, int64_t offset)
 {
     const struct view_list *list = view_list(&log->view);
@@ -44,13 +46,18 @@ int64_t log_space_for_copies(const struct log *log)
                                           : log_space_of_volume(log);
 }
 
-bool log_space_is_short(const struct log *log, bool is_mirrored)
+/* Small logs make room last. They free little, and on a volume that stays short
+ * they would use up the cluster's objects. */
+bool log_space_is_short(struct log *log, bool is_mirrored)
 {
+    uint64_t least_bytes = log_space_after(log, 0).bytes < LOG_SPACE_SMALL_BYTES
+                               ? (uint64_t)log->config.reserve_bytes / 2 * 3
+                               : log_short_bytes(log);
+
     if (log->config.reserve_bytes == 0) {
         return false;
     }
-    return disk_free_bytes(log->env->disk, log->folder) <
-               log_short_bytes(log) ||
+    return disk_free_bytes(log->env->disk, log->folder) < least_bytes ||
            (is_mirrored &&
             log_space_of_volume(log) < (int64_t)log->config.reserve_bytes);
 }

@@ -23,9 +23,9 @@ int64_t log_space_of_volume(const struct log *log);
 /* Owner loop. The same, but without a limit if the log keeps no reserve. */
 int64_t log_space_for_copies(const struct log *log);
 
-/* Owner loop. Whether the volume will soon refuse records; those of a mirror
- * are refused earlier. */
-bool log_space_is_short(const struct log *log, bool is_mirrored);
+/* Owner loop. Whether the log should make room, because the volume will soon
+ * refuse records. Those of a mirror are refused earlier. */
+bool log_space_is_short(struct log *log, bool is_mirrored);
 
 /* Owner loop. Asks for space, so that dropped segments go at once. */
 void log_space_hurry(struct log *log);

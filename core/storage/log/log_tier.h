@@ -87,7 +87,7 @@ bool log_reads_store(struct log *log, int64_t offset);
 bool log_is_loading(struct log *log, int64_t offset);
 
 /* Owner loop. The end of the closed segments that are synced and stable, or of
- * the stable part of one that must make room. */
+ * the stable part of one that must make room, if its rest stays unstable. */
 int64_t log_upload_end(const struct log *log);
 /* Owner loop, after log_retain(), which leaves a tiered log's expired records
  * alone. Sets log_expired_end(), and returns as log_retain() does.
@@ -99,6 +99,10 @@ int64_t log_local_expired_end(const struct log *log);
 /* Any loop, within one turn. About the bytes of closed segments above
  * log_tiered_end(). */
 int64_t log_waiting_bytes(struct log *log);
+
+/* Owner loop. log_copy(), which may also use half of the reserve. */
+MUST_USE enum err log_copy_urgently(struct log *log, struct str batches,
+                                    int32_t epoch_max);
 
 /* A walk over the batches on this disk, for an upload. */
 struct log_batches {

@@ -96,10 +96,14 @@ static bool log_roll_for_room(struct log *log)
 /* Gives up at least the oldest segment, and closes it if it is the active one.
  * The local start rises only to the end of an object, and a former leader's
  * objects end elsewhere than this log's segments. */
-static void log_make_room(struct log *log)
+static void log_make_room(struct log *log, int64_t safe_end)
 {
     struct log_object object;
 
+    if (safe_end == log->seen_safe_end) {
+        log->stalled_end = safe_end;
+    }
+    log->seen_safe_end = safe_end;
     log_space_hurry(log);
     if (log->segment_count == 1 && !log_roll_for_room(log)) {
         return;
@@ -163,7 +167,7 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool needs_room)
     next_ms = MIN(next_ms, log_retain_local(log, limits, wall_ms, list));
     mem_free(list);
     if (needs_room) {
-        log_make_room(log);
+        log_make_room(log, limits.safe_end);
         next_ms = MIN(next_ms, (int64_t)RETAIN_UNSAFE_MS);
     }
     if (next_ms <= RETAIN_UNSAFE_MS && log_flushed_end(log) < log->end_offset) {

@@ -8,6 +8,7 @@ import pytest
 import calls
 import mirrors
 import tiering
+import txn
 from cluster import until
 from config_calls import alter
 from damage import ALL, COUNT, fill, flip, problems, restart
@@ -193,9 +194,7 @@ def test_the_status_names_paused_uploads(new_cluster):
           one.cli("cluster", "status").stdout)
 
 
-@pytest.mark.parametrize("left", [2 * RESERVE, RESERVE - 4096])
-def test_a_follower_that_lacks_room_makes_its_leader_give_way(
-        new_cluster, left):
+def start_with_small_follower(new_cluster):
     """Producers need the follower, and the leader's disk has room."""
     cluster = start(new_cluster, 2, sharing=(1, 2))
     one, two = cluster
@@ -209,19 +208,46 @@ def test_a_follower_that_lacks_room_makes_its_leader_give_way(
                                    "min.insync.replicas": 2})
     for _ in range(10):
         cluster.produce("t", [bytes(900_000)])
+    return cluster, volume
+
+
+@pytest.mark.parametrize("left", [2 * RESERVE, RESERVE - 4096])
+def test_a_follower_that_lacks_room_makes_its_leader_give_way(
+        new_cluster, left):
+    cluster, volume = start_with_small_follower(new_cluster)
     volume.fill(but=left)
     for _ in range(10):
         cluster.produce("t", [bytes(900_000)])
-    assert tiering.starts(two.data, "t")[1] >= 10
+    assert tiering.starts(cluster[2].data, "t")[1] >= 10
     assert len(cluster.read("t")) >= 20
 
 
-def test_a_small_segment_closes_for_a_full_disk(new_cluster):
+def test_a_full_follower_copies_the_end_of_a_transaction(new_cluster):
+    """Until then, it cannot delete the segment in which that began."""
+    cluster, volume = start_with_small_follower(new_cluster)
+    with txn.Producer(cluster[1].bootstrap, "a") as producer:
+        producer.init().send("t", b"open")
+        volume.fill(but=RESERVE - (1 << 19))
+        until("the follower is full", lambda: stepped_back(cluster[1]))
+        producer.commit().await_markers()
+    for _ in range(3):
+        cluster.produce("t", [bytes(900_000)])
+    assert tiering.starts(cluster[2].data, "t")[1] > 10
+
+
+def test_a_small_segment_closes_only_for_a_full_disk(new_cluster):
+    """Many quiet partitions would otherwise use up the cluster's objects."""
     (one,) = cluster = start(new_cluster, 1, sharing=(1,))
     volume = Shared(one.disk, BYTES, one.folder / "taken")
     one.spawn(**volume.start)
     assert one.serves()
-    create_on(one, "t", [1], **{"remote.storage.enable": "true"})
-    cluster.produce("t", [b"small"])
-    volume.fill(but=2 * RESERVE)
-    tiering.await_offloaded(one.data, "t", 1)
+    for topic in "small", "large":
+        create_on(one, topic, [1], **{"remote.storage.enable": "true"})
+    cluster.produce("small", [b"small"])
+    volume.fill(but=3 * RESERVE)
+    for _ in range(2):
+        cluster.produce("large", [bytes(600_000)])
+    tiering.await_offloaded(one.data, "large", 2)
+    assert not tiering.object_names(one.data, "small")
+    volume.fill(but=RESERVE * 5 // 4)
+    tiering.await_offloaded(one.data, "small", 1)

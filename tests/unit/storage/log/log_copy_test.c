@@ -1,6 +1,8 @@
 /* log_copy_test.c - from a leader's log into a follower's. */
 #include "unit/storage/log/one_log.h"
 
+#include "storage/log/log_tier.h"
+
 static void start(struct one_log *one)
 {
     one_init(one, 1);
@@ -100,6 +102,25 @@ static void a_follower_leaves_the_reserve_free(void **state)
     finish(&one);
 }
 
+static void an_urgent_copy_leaves_half_of_the_reserve_free(void **state)
+{
+    struct one_log one;
+    enum err err = ERR_NONE;
+
+    start(&one);
+    simdisk_limit(one.sim, 100000);
+    one.config.reserve_bytes = 100000;
+    log_configure(one.log, &one.config);
+    while (!err) {
+        err = log_copy_urgently(one.log,
+                                batch_at(&one, log_end_offset(one.log), 0), 0);
+    }
+    assert_int_equal(err, ERR_FULL);
+    assert_in_range(disk_free_bytes(one.disk, ONE_FOLDER), 45000, 55000);
+    one_settle(&one);
+    finish(&one);
+}
+
 static void an_ended_epoch_leaves_nothing_behind(void **state)
 {
     struct one_log one;
@@ -159,6 +180,7 @@ int main(void)
         cmocka_unit_test(a_follower_gets_all_that_is_written_in_any_portions),
         cmocka_unit_test(a_batch_that_cannot_follow_is_refused),
         cmocka_unit_test(a_follower_leaves_the_reserve_free),
+        cmocka_unit_test(an_urgent_copy_leaves_half_of_the_reserve_free),
         cmocka_unit_test(an_ended_epoch_leaves_nothing_behind),
         cmocka_unit_test(a_late_visible_end_is_stored_too),
         cmocka_unit_test(the_visible_end_outlasts_a_crash_but_not_a_cut),
