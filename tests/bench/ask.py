@@ -11,6 +11,7 @@ from waiting import until  # noqa: E402
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
 FETCH, DELETE_RECORDS, CREATE_ACLS, INCREMENTAL_ALTER_CONFIGS = 1, 21, 30, 44
+ALTER_PARTITION_REASSIGNMENTS = 45
 TOPIC_RESOURCE, GROUP_RESOURCE = 2, 32
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
@@ -116,6 +117,17 @@ def set_config(port, topic, name, value, resource=TOPIC_RESOURCE):
     code = struct.unpack_from(">h", answer, 8)[0]
     if code:
         raise RuntimeError(f"{name} of {topic} was not set: error {code}")
+
+
+def move(port, topic, broker):
+    """Begins to move partition 0, which then has only this replica."""
+    # Compact arrays of one topic, partition and replica; zeros are empty tags.
+    name = bytes([len(topic) + 1]) + topic.encode()
+    body = b"\0" + struct.pack(">ib", 100000, 2) + name
+    body += struct.pack(">bibi", 2, 0, 2, broker) + bytes(3)
+    answer = ask(port, ALTER_PARTITION_REASSIGNMENTS, 0, body)
+    if not answer.partition(name)[2].startswith(struct.pack(">bih", 2, 0, 0)):
+        raise RuntimeError(f"{topic} does not move: {answer}")
 
 
 def allow_topics(port, principal):

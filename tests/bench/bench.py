@@ -88,6 +88,7 @@ CASES = {
     "tier_reads": tiers.run_reads,
     "tier_cache": tiers.run_cache,
     "tier_objects": tiers.run_objects,
+    "tier_takeover": tiers.run_takeover,
     "schemas": schemas.run,
     "assignors": assignors.run,
     "group_join": group_join.run,

@@ -74,8 +74,8 @@ class Producer:
             data += more
         return bytes(data)
 
-    def answered(self) -> bool:
-        return bool(select.select([self.socket], [], [], 0)[0])
+    def answered(self, within_s: float) -> bool:
+        return bool(select.select([self.socket], [], [], max(within_s, 0))[0])
 
     def errors(self) -> list[tuple[int, int]]:
         """Waits for the answer to the oldest request. Returns each partition

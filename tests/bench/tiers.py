@@ -1,5 +1,5 @@
-"""Tiered storage: producers beside uploads, readers of old records, and the
-cost of many objects. S3 is the mock of tests/lib, in a process of its own."""
+"""Tiered storage: producers beside uploads, readers of old records, moves,
+and many objects. S3 is the mock of tests/lib, in a process of its own."""
 
 import contextlib
 import multiprocessing
@@ -21,27 +21,57 @@ import produce
 from cases import load, storing
 from options import PAIRS, ROOT, SCALE, TMP
 from results import Row, expect, progress, short, spread
+from trios import TidemarkTrio
 from verdicts import at_least, at_most
 
 sys.path.append(str(ROOT / "tests/lib"))
-from s3_mock import S3Mock
+from s3_mock import Handler, S3Mock
 
 MB, MIB = 10**6, 1 << 20
 RATE_MB, BATCH_BYTES, SECONDS = 50, 50_000, 20
 RECORD_BYTES, RECORDS = 1000, 1_000_000
-DELAY_S, OBJECTS = 0.03, 100_000
-TIERED = {"remote.storage.enable": "true", "segment.bytes": str(64 * MIB)}
+DELAY_S, OBJECTS, LOCAL_MB = 0.03, 100_000, 50
+SEGMENT_BYTES, REST_S = 64 * MIB, 6
+TIERED = {"remote.storage.enable": "true", "segment.bytes": str(SEGMENT_BYTES)}
+
+
+def number(data_folder: str, query: str) -> int:
+    with contextlib.closing(
+        sqlite3.connect(f"file:{data_folder}/meta.db?mode=ro", uri=True)
+    ) as db:
+        return int(db.execute(query).fetchone()[0] or 0)
+
+
+class Store(S3Mock):
+    """It can discard records. Hashing and keeping them would delay the
+    producer, which shares the mock's core and disk."""
+
+    discards = False
+
+    def put(self, request: Handler, name: str) -> None:
+        if not self.discards or not name.startswith("log/"):
+            super().put(request, name)
+            return
+        if "Expect" in request.headers:
+            request.wfile.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+        left = int(request.headers["Content-Length"])
+        while left and (piece := request.rfile.read(min(left, 1 << 16))):
+            left -= len(piece)
+        request.is_read = True
+        request.answer(200, headers={"ETag": '"discarded"'})
 
 
 def serve_s3(pipe: multiprocessing.connection.Connection) -> None:
     os.sched_setaffinity(0, {int(brokers.CLIENT_CPU)})
     # A real store takes no time from the clients.
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    with tempfile.TemporaryDirectory(dir=TMP) as folder, S3Mock(folder) as s3:
+    with tempfile.TemporaryDirectory(dir=TMP) as folder, Store(folder) as s3:
         pipe.send(s3.settings())
         while (order := pipe.recv()) != "end":
             if order == "hang":
                 s3.fail("hang", match="/log/")
+            elif order == "discard":
+                s3.discards = True
             elif order == "delay":
                 s3.delay = DELAY_S
             pipe.send(s3.counts["bytes_out"])
@@ -92,10 +122,7 @@ class Broker(brokers.Tidemark):
         ask.set_config(self.port, self.topic, name, value)
 
     def number(self, query: str) -> int:
-        with contextlib.closing(
-            sqlite3.connect(f"file:{self.dir}/meta.db?mode=ro", uri=True)
-        ) as db:
-            return int(db.execute(query).fetchone()[0] or 0)
+        return number(self.dir, query)
 
     def offload(self, records: int) -> None:
         self.configure("local.retention.ms", "1")
@@ -119,34 +146,41 @@ class Broker(brokers.Tidemark):
 
 
 def p99_ms(kind: str, hangs: bool = False) -> float:
-    """Each time runs from the moment at which the batch was due."""
+    """The median of the segments' p99; all but the first have an upload beside
+    them. Each time runs from the moment at which the batch was due.
+
+    A virtual machine pauses while it returns freed memory to its host. A few
+    such pauses would decide the p99 of the whole run."""
     data = produce.batch(bytes(BATCH_BYTES))
     step_s = BATCH_BYTES / (RATE_MB * MB)
     count = int(SECONDS * SCALE / step_s)
     with Broker(kind) as broker:
         broker.create(TIERED | {"remote.storage.enable": str(kind != "none")})
-        if hangs:
-            broker.order("hang")
-        brokers.touch_memory(2 * count * BATCH_BYTES)
+        if kind == "s3":
+            broker.order("hang" if hangs else "discard")
+        time.sleep(REST_S * SCALE)
         producer, times = produce.Producer(broker.port), list[float]()
         began, sent = time.monotonic(), 0
         with storing(broker, count):
             while len(times) < count:
-                if sent < count and time.monotonic() >= began + sent * step_s:
+                due_s = began + sent * step_s - time.monotonic()
+                if sent < count and due_s <= 0:
                     producer.send(broker.topic, data)
                     sent += 1
-                elif producer.answered():
+                elif producer.answered(due_s if sent < count else 1):
                     producer.receive()
                     times.append(time.monotonic() - began - len(times) * step_s)
-                else:
-                    time.sleep(step_s / 10)
         stored = "select count(*) from tier_objects where state = 'stored'"
         expect(
             broker.number(stored) > 0,
             kind != "none" and not hangs,
             "whether it has uploaded",
         )
-    return 1000 * statistics.quantiles(times, n=100)[98]
+    size = SEGMENT_BYTES // BATCH_BYTES
+    return 1000 * statistics.median(
+        statistics.quantiles(times[first : first + size], n=100)[98]
+        for first in range(size, count, size)
+    )
 
 
 def run_beside() -> Iterator[Row]:
@@ -276,4 +310,74 @@ def run_objects() -> Iterator[Row]:
         },
         [more_s, more_mb],
         at_most(more_mb, 30, "MB") + at_most(more_s, 1, "seconds of a start"),
+    )
+
+
+def move_ms(trio: TidemarkTrio, history_mb: int, is_tiered: bool) -> float:
+    """The time to move a partition with LOCAL_MB behind this history."""
+    port, data = trio.ports[1], produce.batch(bytes(MB // 2))
+    trio.name_topic()
+    configs = TIERED | {"local.retention.ms": "1"} if is_tiered else {}
+    ask.create_topic(port, trio.topic, configs, replicas=(1,))
+    ask.wait_for_leader(port, trio.topic)
+    producer = produce.Producer(port)
+    for _ in range(2 * history_mb):
+        producer.append(trio.topic, data)
+    if is_tiered:
+        query = "select max(agreed_start) from partitions"
+        ask.wait_for(
+            "the history has left the disk",
+            lambda: number(f"{trio.dir}/1", query) == 2 * history_mb,
+            pause_s=0.1,
+        )
+        ask.set_config(port, trio.topic, "local.retention.ms", "-2")
+    for _ in range(2 * LOCAL_MB):
+        producer.append(trio.topic, data)
+    time.sleep(REST_S * SCALE)
+    began = time.monotonic()
+    ask.move(port, trio.topic, 2)
+    ask.wait_for_leader(trio.ports[2], trio.topic)
+    spent = time.monotonic() - began
+    expect(
+        ask.record_count(trio.ports[2], trio.topic, (0,)),
+        2 * (history_mb + LOCAL_MB),
+        "records after the move",
+    )
+    trio.end()
+    return 1000 * spent
+
+
+def run_takeover() -> Iterator[Row]:
+    small_mb = int(100 * SCALE)
+    trio = TidemarkTrio()
+    try:
+        store = pathlib.Path(trio.dir, "store")
+        store.mkdir()
+        trio.prepare(
+            *("--set", f"tier.folder={store}", "--set", "tier.keep_deleted=1s"),
+            *("--set", "storage.retention_check=1s"),
+        )
+        trio.start()
+        trio.wait_serving()
+        turns = [
+            (
+                move_ms(trio, small_mb, True),
+                move_ms(trio, 10 * small_mb, True),
+                move_ms(trio, 10 * small_mb, False),
+            )
+            for _ in range(PAIRS)
+        ]
+    finally:
+        trio.close()
+    small, large, untiered = (list(some) for some in zip(*turns, strict=True))
+    ratios = [two / one for one, two in zip(small, large, strict=True)]
+    yield Row(
+        {
+            f"ms with {small_mb} MB of history": spread(small),
+            "with ten times as much": spread(large),
+            "ratio": spread(ratios),
+            "with as much, but no tiering": spread(untiered),
+        },
+        turns,
+        at_most(statistics.median(ratios), 1.4, "ms, x a tenth of the history"),
     )
