@@ -338,19 +338,27 @@ static void log_note_newest(void *newest_ms, const struct log_object *object)
     }
 }
 
+/* The first search finds the rows' newest time, unless a trim has deleted that
+ * record. Then further searches bisect the times. */
 enum err log_find_max_timestamp(struct log *log, struct log_found *out,
                                 struct why *why)
 {
     enum err err = log_find_local_max(log, out, why);
-    struct log_found stored = {-1, -1, -1};
+    int64_t below_ms = err ? -1 : MAX(out->timestamp_ms, 0) - 1;
     int64_t newest_ms = -1;
 
     log_each_object(log, 0, log_local_start(log), log_note_newest, &newest_ms);
-    if (!err && newest_ms >= 0 && newest_ms >= out->timestamp_ms) {
-        err = log_find_stored_time(log, newest_ms, &stored, why);
-    }
-    if (err || stored.offset >= 0) {
-        *out = stored;
+    for (int64_t time_ms = newest_ms; !err && below_ms < newest_ms;
+         time_ms = newest_ms - (newest_ms - MAX(below_ms, 0)) / 2) {
+        struct log_found stored;
+
+        err = log_find_stored_time(log, time_ms, &stored, why);
+        if (err || stored.offset >= 0) {
+            *out = stored;
+            below_ms = stored.timestamp_ms;
+        } else {
+            newest_ms = time_ms - 1;
+        }
     }
     return err;
 }

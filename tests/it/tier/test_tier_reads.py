@@ -112,10 +112,14 @@ def test_searches_cover_both_tiers(raw, history):
 
 def test_the_newest_record_may_be_in_the_store(broker, raw, topic):
     calls.create(raw, topic, **TIERED)
-    for at, ms in (0, 5), (10, 9), (20, 7):
+    alter(raw, topic, "local.retention.ms", "-1")  # so they share an object
+    for at, ms in (0, 5), (10, 9), (20, 6), (30, 7), (40, 7):
         calls.append(raw, topic, batch(at, timestamp=BEGAN_MS + ms))
-    await_offloaded(broker.data, topic, 30)
+    alter(raw, topic, "local.retention.ms", "1")
+    await_offloaded(broker.data, topic, 50)
     assert calls.look_up(raw, topic, -3, version=11) == (10, BEGAN_MS + 9)
+    assert calls.trim(raw, topic, 20) == (20, 0)
+    assert calls.look_up(raw, topic, -3, version=11) == (30, BEGAN_MS + 7)
 
 
 def test_a_topic_without_tiering_has_no_tiered_offset(raw, topic):
