@@ -49,10 +49,7 @@ struct tier *tier_open(const struct tier_options *options)
     tier_cache_init(tier);
     tier_tasks_init(tier);
     if (options->store != NULL) {
-        struct store_options store = *options->store;
-
-        store.data_folder = options->data_folder;
-        tier->store = store_open(&store);
+        tier->store = store_open(options->store);
         tier->readers =
             store_pool_open(tier->store, tier->loop, "tier-read", TIER_READERS);
         tier->writers = store_pool_open(tier->store, tier->loop, "tier-write",

@@ -35,6 +35,7 @@ struct tier_upload {
     struct store_body body;
     const struct trailer_block *block; /* the one in `buffer`, or NULL */
     uint8_t *buffer;
+    uint64_t unyielded_bytes;
     int64_t next_yield_us;
     struct owner own;
     bool is_unreadable; /* on this disk, so a retry would not help */
@@ -66,10 +67,16 @@ void upload_free(struct tier_upload *upload)
  * needs the core several times. So an upload yields between small steps. It
  * then works for as long as it has waited, so that a busy broker still uploads.
  */
-static void upload_yield(struct tier_upload *upload)
+static void upload_yield(struct tier_upload *upload, uint64_t bytes)
 {
-    int64_t before_us = clock_now_us();
+    int64_t before_us;
 
+    upload->unyielded_bytes += bytes;
+    if (upload->unyielded_bytes < UPLOAD_STEP_BYTES) {
+        return;
+    }
+    upload->unyielded_bytes = 0;
+    before_us = clock_now_us();
     if (before_us >= upload->next_yield_us) {
         int64_t after_us;
 
@@ -100,7 +107,7 @@ static bool upload_take(struct log_batches *batches,
         !object_add(&upload->draft, header, batch)) {
         return false;
     }
-    upload_yield(upload);
+    upload_yield(upload, place->bytes);
     if (follows) {
         last->bytes += place->bytes;
     } else {
@@ -180,10 +187,10 @@ static enum err upload_read(struct store_body *body, uint64_t position,
     }
     err = block == upload->block ? ERR_NONE
                                  : upload_read_block(upload, block, why);
-    upload_yield(upload);
     position -= block->position;
     *out = str_sub(upload->buffer + position,
                    MIN(block->bytes - position, (uint64_t)UPLOAD_STEP_BYTES));
+    upload_yield(upload, out->len);
     return err;
 }
 

@@ -12,7 +12,7 @@ struct store *store_open(const struct store_options *options)
     struct store_options *copy = &store->options;
     const char **texts[] = {&copy->folder,     &copy->url,        &copy->region,
                             &copy->access_key, &copy->secret_key, &copy->ca,
-                            &copy->role_url,   &copy->data_folder};
+                            &copy->role_url,   &copy->log_folder};
 
     must((options->folder == NULL) != (options->url == NULL));
     *copy = *options;

@@ -34,8 +34,8 @@ struct store_options {
     bool allow_insecure;
     enum store_role role; /* replaces the keys */
     const char *role_url;
-    /* Not a key. Writes to a folder on this one's volume are paced. */
-    const char *data_folder;
+    /* Not a key: the broker's logs. Writes to their volume are paced. */
+    const char *log_folder;
 };
 
 /* Why a call has failed. Neither text has a secret. */

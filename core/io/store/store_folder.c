@@ -139,12 +139,12 @@ static void folder_sweep(const struct store *store)
 
 static bool folder_shares_volume(const struct store *store, int fd)
 {
-    struct stat data;
+    struct stat logs;
     struct stat file;
 
-    return store->options.data_folder != NULL &&
-           stat(store->options.data_folder, &data) == 0 &&
-           fstat(fd, &file) == 0 && data.st_dev == file.st_dev;
+    return store->options.log_folder != NULL &&
+           stat(store->options.log_folder, &logs) == 0 &&
+           fstat(fd, &file) == 0 && logs.st_dev == file.st_dev;
 }
 
 /* Waits until the disk has taken the bytes so far. A later fsync() would not
@@ -159,8 +159,8 @@ static enum err folder_write_back(struct store *store, int fd, const char *path,
                : folder_fail(store, "write", path, failure);
 }
 
-/* On the broker's own volume, the syncs of producers would wait behind a whole
- * object. So there it goes to the disk piece by piece. */
+/* On the volume of the logs, their syncs would wait behind a whole object.
+ * So there it goes to the disk piece by piece. */
 static enum err folder_fill(struct store *store, int fd, const char *path,
                             struct store_body *body,
                             struct store_failure *failure)

@@ -638,20 +638,22 @@ static void broker_open_replicas(struct server *server)
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .failed = broker_failed,
         .arg = server};
+    struct store_options store = settings->tier.store;
 
     budget_init(&server->producer_memory.budget,
                 settings->limits.producer_memory_bytes);
     server->view_skips = view_skips_open();
     server->replicas =
         replicas_open(loop_env(loops_at(server->loops, 0)), server->view_skips);
-    if (settings->is_temporary && settings->tier.store.folder != NULL &&
+    if (settings->is_temporary && store.folder != NULL &&
         settings_find_origin(settings, STR_LIT("tier.folder")) == NULL) {
         /* After a failure, the status says that the store is away. */
-        (void)!disk_make_folder(disk_real(), settings->tier.store.folder, NULL);
+        (void)!disk_make_folder(disk_real(), store.folder, NULL);
     }
+    store.log_folder = folder_log_path(server->folder);
     server->tier = tier_open(&(struct tier_options){
         .controller = server->controller,
-        .store = settings->tier.is_set ? &settings->tier.store : NULL,
+        .store = settings->tier.is_set ? &store : NULL,
         .cache_bytes = settings->tier.cache_bytes,
         .keep_deleted_ms = settings->tier.keep_deleted_ms,
         .metadata_every_ms = settings->tier.metadata_every_ms,

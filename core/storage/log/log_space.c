@@ -50,16 +50,16 @@ int64_t log_space_for_copies(const struct log *log)
  * they would use up the cluster's objects. */
 bool log_space_is_short(struct log *log, bool is_mirrored)
 {
-    uint64_t least_bytes = log_space_after(log, 0).bytes < LOG_SPACE_SMALL_BYTES
-                               ? (uint64_t)log->config.reserve_bytes / 2 * 3
-                               : log_short_bytes(log);
+    int64_t divisor =
+        log_space_after(log, 0).bytes < LOG_SPACE_SMALL_BYTES ? 2 : 1;
 
     if (log->config.reserve_bytes == 0) {
         return false;
     }
-    return disk_free_bytes(log->env->disk, log->folder) < least_bytes ||
+    return disk_free_bytes(log->env->disk, log->folder) <
+               log_short_bytes(log) / (uint64_t)divisor ||
            (is_mirrored &&
-            log_space_of_volume(log) < (int64_t)log->config.reserve_bytes);
+            log_space_of_volume(log) < log->config.reserve_bytes / divisor);
 }
 
 void log_space_hurry(struct log *log)

@@ -100,7 +100,7 @@ static void log_make_room(struct log *log, int64_t safe_end)
 {
     struct log_object object;
 
-    if (safe_end == log->seen_safe_end) {
+    if (safe_end == log->seen_safe_end && safe_end < log_active(log)->base) {
         log->stalled_end = safe_end;
     }
     log->seen_safe_end = safe_end;
