@@ -173,6 +173,7 @@ int main(int count, char **words)
     run.count = strtol(words[3], NULL, 10);
     rate = strtol(words[4], NULL, 10);
     check(run.count > 0 && rate > 0, "COUNT and RATE must be at least 1");
+    check(run.count <= 100000000, "COUNT must be at most 100,000,000");
     run.delays_ns = calloc((size_t)run.count, sizeof(*run.delays_ns));
     check(run.delays_ns != NULL, "out of memory");
     for (int i = 0; i < CLIENTS; i++) {
