@@ -12,6 +12,7 @@ from config_calls import CONSUME, limit
 from http_clients import LISTENER, Pages, value
 from meta_db import select
 from serving import serving
+from suite import REAL_PLUGIN_TIME
 from viewing import (FOR_EVER, GERMAN, OBEY, SLOW, UPPER, batches, declare,
                      order, orders, packed, position, put, read, receive, shown,
                      spans)
@@ -341,24 +342,35 @@ def test_it_waits_for_a_disabled_plugin(site, raw, topic, place):
     assert read(raw, view, 2) == [(2, b"GOOD")]
 
 
-@pytest.mark.parametrize("stuck,filler,count", [
-    (b"fail", 1_000_000, 9),  # they use up the bytes of an answer
-    pytest.param(b"loop", 300_000, 1, marks=pytest.mark.slow)])  # or its time
-def test_stopped_partitions_do_not_starve_the_others(site, raw, topic, stuck,
-                                                     filler, count):
+def check_last_partition_is_scanned(site, topic, stuck, count):
+    """Each partition before it begins with the batch `stuck`."""
     view = declare(site, topic, 'serializers = { "obey" }, on_error = "stop"',
                    f"partitions = {count + 1}")
-    for partition in range(count):
-        put(raw, topic, [stuck, b" " * filler], partition=partition)
-    put(raw, topic, [b"good"], partition=count)
-    request = to_fetch_all(view, count + 1)
-    for epoch in range(count + 3):
-        answer = raw.call("Fetch", 11, SessionEpoch=epoch, **request)
-        if any(shown(part) for one in answer["Responses"]
-               for part in one["Partitions"]):
-            return
-        request |= {"SessionId": answer["SessionId"], "Topics": []}
+    with site.connect() as raw:
+        for partition in range(count):
+            put(raw, topic, stuck, partition=partition)
+        put(raw, topic, [b"good"], partition=count)
+        request = to_fetch_all(view, count + 1)
+        for epoch in range(count + 3):
+            answer = raw.call("Fetch", 11, SessionEpoch=epoch, **request)
+            if any(shown(part) for one in answer["Responses"]
+                   for part in one["Partitions"]):
+                return
+            request |= {"SessionId": answer["SessionId"], "Topics": []}
     raise AssertionError("the last partition is never scanned")
+
+
+def test_stopped_partitions_do_not_starve_the_others(site, topic):
+    """They use up the bytes of an answer."""
+    check_last_partition_is_scanned(site, topic, [b"fail", b" " * 1_000_000], 9)
+
+
+@pytest.mark.slow
+def test_a_looping_partition_does_not_starve_the_others(tmp_path, topic):
+    """It uses up the time of an answer."""
+    with serving(tmp_path, {"obey": OBEY}, **REAL_PLUGIN_TIME) as site:
+        check_last_partition_is_scanned(
+            site, topic, [b"loop", b" " * 300_000], 1)
 
 
 def test_a_full_answer_ends_the_scans(site, raw, topic):
