@@ -113,6 +113,21 @@ static void space_add(struct problems *problems, const char *cause,
     problems_add(problems, &problem);
 }
 
+static const char *space_upload_remedy(struct arena *arena,
+                                       const struct topic *held_topic)
+{
+    if (held_topic == NULL) {
+        return "let the uploads continue: mend any problem of the store, and "
+               "remove remote.log.copy.disable";
+    }
+    return arena_printf(arena,
+                        "an open transaction holds back the uploads of %s: "
+                        "find it with `tidemark transaction list`, and end it "
+                        "or let it time out",
+                        held_topic->name.ptr)
+        .ptr;
+}
+
 static void space_add_full(struct problems *problems, uint64_t left,
                            const struct space_copies *copies)
 {
@@ -123,8 +138,8 @@ static void space_add_full(struct problems *problems, uint64_t left,
         "enlarge the volume or its quota, or " SPACE_DELETE_REMEDY "; never "
         "delete files in log/. Producers, transactions and pipelines then "
         "continue");
-    int64_t waiting_bytes =
-        problems_store_backlog(options->controller, options->replicas).bytes;
+    struct store_backlog backlog =
+        problems_store_backlog(options->controller, options->replicas);
 
     if (left != UINT64_MAX) {
         text = arena_printf(
@@ -140,14 +155,12 @@ static void space_add_full(struct problems *problems, uint64_t left,
         remedy = arena_printf(arena, "%s; or %s",
                               space_undo_text(problems, copies), remedy.ptr);
     }
-    if (waiting_bytes > 0) {
+    if (backlog.bytes > 0) {
         text = arena_printf(arena,
                             "%s; %s there wait for their upload to the store",
-                            text.ptr, units_size_about(arena, waiting_bytes));
-        remedy = arena_printf(arena,
-                              "let the uploads continue: mend any problem of "
-                              "the store, and remove remote.log.copy.disable; "
-                              "or %s",
+                            text.ptr, units_size_about(arena, backlog.bytes));
+        remedy = arena_printf(arena, "%s; or %s",
+                              space_upload_remedy(arena, backlog.held_topic),
                               remedy.ptr);
     }
     space_add(problems, "full", text, remedy);

@@ -6,6 +6,7 @@
 #include "cluster/repair/repair.h"
 #include "server/health/problems.h"
 #include "storage/log/log_tier.h"
+#include "storage/log/log_txn.h"
 
 enum {
     STORE_STRANGER_MS = 10000, /* the time for a new broker to read `owner` */
@@ -15,6 +16,14 @@ enum {
 #define STORE_LOST_REMEDY                                                      \
     "Only if the store is lost for good, give up its records: switch tiering " \
     "off for all topics, and run `tidemark tier claim`"
+
+static bool store_awaits_transaction(const struct log *log)
+{
+    int64_t stable_end = log_stable_end(log);
+
+    return stable_end <= log_tiered_end(log) &&
+           stable_end < log_visible_end(log);
+}
 
 struct store_backlog problems_store_backlog(const struct controller *controller,
                                             const struct replicas *replicas)
@@ -37,6 +46,9 @@ struct store_backlog problems_store_backlog(const struct controller *controller,
             backlog.bytes += bytes;
             backlog.led_bytes +=
                 bytes > 0 && replica_leads(replica) ? bytes : 0;
+            if (bytes > 0 && store_awaits_transaction(replica_log(replica))) {
+                backlog.held_topic = topic;
+            }
         }
     }
     return backlog;

@@ -260,8 +260,8 @@ static void recover_note_readers(struct recovery *r, const struct report *to)
         to->note(to->arg, false, escape_text(arena, it->place.group_id).ptr,
                  arena_printf(
                      arena,
-                     "it has passed %lld records of %s-%d that the backup "
-                     "lacks, and goes back to offset %lld",
+                     "it has passed %lld records of %s-%d that were not "
+                     "restored, and goes back to offset %lld",
                      (long long)(it->from - it->to), it->place.topic_name.ptr,
                      it->place.partition, (long long)it->to)
                      .ptr);

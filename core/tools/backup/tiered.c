@@ -117,8 +117,10 @@ static void tiered_note_topic(const struct topic *topic,
     summary->lacking += empty;
     if (empty == topic->partitions_count) {
         report->note(report->arg, false, topic->name.ptr,
-                     "the topic is empty, because the store's copy of the "
-                     "metadata lists no uploaded records of it");
+                     topic->settings.is_tiered
+                         ? "the topic is empty, because the store's copy of "
+                           "the metadata lists no uploaded records of it"
+                         : "the topic is empty, because it is not tiered");
     } else if (empty > 0) {
         (void)why_set(&text, ERR_NONE,
                       "the store's copy of the metadata lists no records of %d "

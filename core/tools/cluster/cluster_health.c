@@ -201,7 +201,7 @@ static void health_add_stepped_back(struct health *h,
         [BROKER_FAULT_SLOW] =
             "its disk has been as quick as the others for "
             "up to three minutes; `iostat -x 1` shows its load",
-        [BROKER_FAULT_FULL] = "its disk has room",
+        [BROKER_FAULT_FULL] = "its disk has had room for up to two minutes",
         [BROKER_FAULT_FAILING] =
             "no read has failed for up to three minutes; its "
             "log and `dmesg` name the errors"};

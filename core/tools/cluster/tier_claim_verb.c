@@ -41,8 +41,8 @@ static void claimer_tell_owner(const struct claimer *c,
 
     claimer_warn(
         c, STR_LIT("stop the former owner first. Its uploads since the backup "
-                   "or the recovery stay in the store without rows: this "
-                   "cluster neither reads nor deletes them"));
+                   "or the recovery stay in the store: this cluster does not "
+                   "know them, so it neither reads nor deletes them"));
     if (later > 0) {
         claimer_warn(
             c, arena_printf(

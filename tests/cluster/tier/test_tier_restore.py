@@ -76,7 +76,7 @@ def test_the_history_returns_after_all_disks_are_lost(new_cluster, store,
         node.lose_disk()
 
     done = cluster[2].cli("restore", "--from-tier", "--config", "config.lua")
-    assert "plain: the topic is empty" in done.stderr
+    assert "plain: the topic is empty, because it is not tiered" in done.stderr
     assert "transactions may be incomplete" in done.stderr
     assert "node.id = 2" in done.stdout
     assert "tier claim" in done.stdout

@@ -125,6 +125,27 @@ def test_a_full_disk_names_the_waiting_uploads(new_cluster):
     volume.fill(but=RESERVE - 4096)
     until("the disk is full", lambda: "there wait for their upload" in one.cli(
         "cluster", "status", status=None).stdout)
+    assert "remove remote.log.copy.disable" in one.cli(
+        "cluster", "status", status=None).stdout
+
+
+def test_a_full_disk_names_the_transaction_that_holds_it(new_cluster):
+    (one,) = cluster = start(new_cluster, 1, sharing=(1,))
+    volume = Shared(one.disk, BYTES, one.folder / "taken")
+    one.spawn(**volume.start)
+    assert one.serves()
+    create_on(one, "t", [1], **{"remote.storage.enable": "true"})
+    cluster.produce("t", [b"before"])
+    with txn.Producer(one.bootstrap, "a") as producer:
+        producer.init().send("t", b"open")
+        for _ in range(3):
+            cluster.produce("t", [bytes(900_000)])
+        volume.fill(but=RESERVE - 4096)
+        until("the status names it", lambda: (
+            "an open transaction holds back the uploads of t" in one.cli(
+                "cluster", "status", status=None).stdout))
+        producer.commit()
+    cluster.produce("t", [bytes(900_000)])
 
 
 def test_a_disk_that_is_almost_full_gives_up_stored_records(new_cluster):

@@ -276,7 +276,7 @@ def test_a_claim_warns_and_takes_the_store_over(node, store, folder):
     with restored(folder, **folder_store(store)) as copy:
         told = claim(copy, status=2)
         for words in ("offsets 0 to 9 of t-0", "objects: 1 of 2",
-                      "without rows", "1 more object", "restore --from-tier"):
+                      "not know them", "1 more object", "restore --from-tier"):
             assert words in told
         assert calls.ask(copy.data / "admin.sock", {
             "verb": "tier.claim", "owner": "missing"})[-1].get("error")
