@@ -207,9 +207,9 @@ static void producer_state_drop_oldest(struct producer_entry *entry)
         sequence_run_add(&entry->older, producer_batch_first_sequence(oldest),
                          (int64_t)oldest->offset_delta + 1);
     }
-    memmove(entry->batches, entry->batches + 1,
-            sizeof(entry->batches[0]) * (PRODUCER_STATE_DEPTH - 1));
     entry->count--;
+    memmove(entry->batches, entry->batches + 1,
+            sizeof(entry->batches[0]) * entry->count);
 }
 
 static void producer_state_begin_epoch(struct producer_entry *entry,

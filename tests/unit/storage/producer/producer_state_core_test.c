@@ -575,6 +575,20 @@ static void the_lanes_of_one_client_spread_over_the_table(void **state)
     producer_state_fini(&s);
 }
 
+/* The entry has room for one batch. ASan notices a move of more. */
+static void the_only_part_of_a_lane_can_be_forgotten(void **state)
+{
+    struct one part = {.id = lane_id_of(1, 7), .count = 1, .offset = 3};
+    struct producer_state s;
+
+    producer_state_init(&s, 100000);
+    note(&s, part);
+    expect(&s, part, ERR_NONE, 3);
+    s.producers.forget(&s.producers, part.id, 4);
+    expect(&s, part, ERR_NONE, -1);
+    producer_state_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -605,6 +619,7 @@ int main(void)
         cmocka_unit_test(a_lane_that_is_unknown_must_begin_at_0),
         cmocka_unit_test(all_parts_of_a_lane_up_to_the_last_are_known),
         cmocka_unit_test(the_lanes_of_one_client_spread_over_the_table),
+        cmocka_unit_test(the_only_part_of_a_lane_can_be_forgotten),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
