@@ -190,7 +190,8 @@ def test_calls_of_a_replay_go_wrong(node, how, calls):
         node.restore(crashed)
         node.spawn(journal=True, FAULT_PATHS="/data/log", FAULT_HOW=how,
                    FAULT_CALLS=calls, FAULT_AT=at)
-        assert not node.serves() or at > 2
+        # A replay that lacks room frees write-ahead files, and tries again.
+        assert node.serves() == (how == "enospc") or at > 2
         cut = node.power_cut()
         for left in ("nothing", "some"):
             node.restore(cut.left(left, random.Random(at)))

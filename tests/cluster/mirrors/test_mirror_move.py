@@ -161,7 +161,7 @@ def test_each_group_gets_each_committed_record_once(cluster, tmp_path):
                 shop.wait_read()
                 operator.start_mirror()
                 until("the groups arrive", lambda: "billing" in operator.run(
-                    "tidemark group list"))
+                    "tidemark group list 2>&1"))
                 operator.do("5. Check before the switch")
                 refusal = operator.run(
                     "tidemark mirror promote old --yes 2>&1 # exits with 1")

@@ -58,6 +58,8 @@ def test_repartition_is_the_remedy(tmp_path, record_property):
             "'size'", "'size', on_error = 'reject'"))
         assert 'groups "cured", "plain"' in site.run("plan", code=2)
         (tmp_path / "config.lua").write_text(CONFIG % "'murmur2'")
-        assert "Kafka Streams" not in site.run("plan", code=2)
+        plan = site.run("plan", code=2)
+        assert "where Java's clients put them" not in plan
+        assert "would not follow the moved keys" in plan
     record_property("told", f"Streams joined {joined} of 2000 orders, and all "
                             "after repartition()")
