@@ -28,7 +28,8 @@ GROUPS = {
     "shipping": (clients.CONFLUENT, '{"isolation.level": "read_committed"}'),
     "audit": (clients.KAFKA_PYTHON_3, '{"isolation_level": "read_committed"}')}
 # Expected on stderr. The test's brokers have no login.
-WARNINGS = ("SLF4J", "other defaults", "Watching the source", "security.mode",
+WARNINGS = ("many of them are markers",
+            "SLF4J", "other defaults", "Watching the source", "security.mode",
             "accepts a password yet", "no right on a topic yet",
             "for their markers")
 
@@ -161,7 +162,7 @@ def test_each_group_gets_each_committed_record_once(cluster, tmp_path):
                 shop.wait_read()
                 operator.start_mirror()
                 until("the groups arrive", lambda: "billing" in operator.run(
-                    "tidemark group list 2>&1"))
+                    "tidemark group list"))
                 operator.do("5. Check before the switch")
                 refusal = operator.run(
                     "tidemark mirror promote old --yes 2>&1 # exits with 1")
