@@ -85,12 +85,16 @@ def test_a_broker_that_is_killed_in_the_middle_loses_and_doubles_nobody(
     with Connection(broker.bootstrap) as raw:
         create_topic(raw, "users", 4)
     with Program(broker.bootstrap, "consumer.py", "crew") as one, \
-            Program(broker.bootstrap, "consumer.py", "crew") as two, \
-            Program(broker.bootstrap, "producer.py", "3000") as producer:
-        until(lambda: len(producer.lines) > 300, 120)
-        broker.kill()
-        broker.restart()
-        producer.finish()
+            Program(broker.bootstrap, "consumer.py", "crew") as two:
+        # A consumer that is still starting ends if the broker is away.
+        with Connection(broker.bootstrap) as raw:
+            until(lambda: len(raw.call("DescribeGroups", 0, Groups=["crew"])[
+                "Groups"][0]["Members"]) == 2, 120)
+        with Program(broker.bootstrap, "producer.py", "3000") as producer:
+            until(lambda: len(producer.lines) > 300, 120)
+            broker.kill()
+            broker.restart()
+            producer.finish()
         sent = producer.names()
         assert len(sent) == 3000
         until(lambda: set(one.names() + two.names()) == set(sent), 120)
