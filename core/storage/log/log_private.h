@@ -180,8 +180,8 @@ struct log {
     int64_t expired_end;
     _Atomic(struct log_tier *) tier; /* NULL: it was never tiered */
     int64_t local_expired_end;
-    int64_t seen_safe_end;  /* when it last made room */
-    int64_t stalled_end;    /* one that has stayed inside a closed segment */
+    int64_t seen_safe_end;  /* the safe end when the log last made room */
+    int64_t stalled_end;    /* a safe end that stayed in a closed segment */
     int64_t may_roll_at_ms; /* for local retention */
     /* Dropped segments that reach it stay as *.cut files; 0: none do. */
     int64_t keeps_from;
