@@ -21,8 +21,8 @@ enum { LOG_TIERED_BYTES_MAX = 1 << 20, LOG_TIERED_ROW_BYTES = 64 << 10 };
 struct log_tiered {
     struct log_job job;
     struct admin_call *call;
-    int64_t offset;   /* advances to the answer's "next" */
-    int64_t since_ms; /* -1: it reads, and does not search */
+    int64_t offset;                /* advances to the answer's "next" */
+    struct log_time_search search; /* with the time -1, it reads instead */
     uint32_t max_bytes;
     bool is_local_only;
     bool has_object;
@@ -101,11 +101,11 @@ static void log_tiered_run(struct log_job *job)
 {
     struct log_tiered *read = container_of(job, struct log_tiered, job);
     int64_t stable = log_stable_end(job->log);
-    struct log_found found = {-1, -1, -1};
+    struct log_time_search *search = &read->search;
 
-    if (read->since_ms >= 0) {
-        read->err = log_find_time(job->log, read->since_ms, &found, NULL);
-        read->offset = found.offset < 0 ? stable : found.offset;
+    if (search->timestamp_ms >= 0) {
+        read->err = log_find_resume(job->log, search, NULL);
+        read->offset = search->found.offset < 0 ? stable : search->found.offset;
         return;
     }
     read->has_object =
@@ -174,9 +174,10 @@ void log_tiered(struct admin_call *call)
     read->offset = members_number(&members, "offset", 0, INT64_MAX);
     read->max_bytes =
         (uint32_t)members_number(&members, "bytes", 1, LOG_TIERED_BYTES_MAX);
-    read->since_ms = admin_member(call, "since") == NULL
-                         ? -1
-                         : members_number(&members, "since", 0, INT64_MAX);
+    read->search.timestamp_ms =
+        admin_member(call, "since") == NULL
+            ? -1
+            : members_number(&members, "since", 0, INT64_MAX);
     read->is_local_only =
         jsontree_member(call->request, "local_only")->whole != 0;
     if (members.err != ERR_NONE || replica == NULL) {

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
-#include "storage/log/log_tier.h"
+#include "storage/log/log_job.h"
 
 enum { LOG_FIND_PAYLOAD_MAX = 256 << 20 };
 
@@ -278,13 +278,16 @@ static bool log_find_in_block(const struct log_find *find,
     return found;
 }
 
-/* Searches the objects below the local start. */
+/* Searches the objects from *offset to the local start. After an error,
+ * *offset is where to go on. */
 static enum err log_find_stored_time(struct log *log, int64_t timestamp_ms,
-                                     struct log_found *out, struct why *why)
+                                     int64_t *offset, struct log_found *out,
+                                     struct why *why)
 {
     struct log_find find = {.time = timestamp_ms, .out = out};
     struct log_range range = {.fd = -1};
-    struct log_tier_read read = {.time_ms = MAX(timestamp_ms, 0),
+    struct log_tier_read read = {.offset = *offset,
+                                 .time_ms = MAX(timestamp_ms, 0),
                                  .max_bytes = UINT32_MAX,
                                  .range = &range};
     bool found = false;
@@ -303,6 +306,7 @@ static enum err log_find_stored_time(struct log *log, int64_t timestamp_ms,
             read.offset = range.end_offset;
             log_range_unpin(&range);
         } else if (err != ERR_NOT_FOUND) {
+            *offset = read.offset;
             return why_set(why, err == ERR_OFFSET_OUT_OF_RANGE ? ERR_DISK : err,
                            "could not read offset %lld from the store",
                            (long long)read.offset);
@@ -313,17 +317,19 @@ static enum err log_find_stored_time(struct log *log, int64_t timestamp_ms,
 
 /* Repeats the search if segments have gone meanwhile, whose records it may have
  * missed in both tiers. */
-enum err log_find_time(struct log *log, int64_t timestamp_ms,
-                       struct log_found *out, struct why *why)
+static enum err log_resume_time(struct log *log, struct log_time_search *search,
+                                struct why *why)
 {
+    struct log_found *out = &search->found;
     int64_t local_start;
     enum err err;
 
     do {
         local_start = log_local_start(log);
-        err = log_find_stored_time(log, timestamp_ms, out, why);
+        err = log_find_stored_time(log, search->timestamp_ms, &search->offset,
+                                   out, why);
         if (!err && out->offset < 0) {
-            err = log_find_local_time(log, timestamp_ms, out, why);
+            err = log_find_local_time(log, search->timestamp_ms, out, why);
         }
     } while (local_start != log_local_start(log) &&
              log_history_start(log) >= 0);
@@ -340,26 +346,66 @@ static void log_note_newest(void *newest_ms, const struct log_object *object)
 
 /* The first search finds the rows' newest time, unless a trim has deleted that
  * record. Then further searches bisect the times. */
+static enum err log_resume_max(struct log *log, struct log_time_search *search,
+                               struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (!search->has_bounds) {
+        err = log_find_local_max(log, &search->found, why);
+        search->has_bounds = !err;
+        search->below_ms = MAX(search->found.timestamp_ms, 0) - 1;
+        search->newest_ms = -1;
+        log_each_object(log, 0, log_local_start(log), log_note_newest,
+                        &search->newest_ms);
+        search->probe_ms = search->newest_ms;
+    }
+    while (!err && search->below_ms < search->newest_ms) {
+        struct log_found stored;
+
+        err = log_find_stored_time(log, search->probe_ms, &search->offset,
+                                   &stored, why);
+        if (err) {
+            break;
+        }
+        if (stored.offset >= 0) {
+            search->found = stored;
+            search->below_ms = stored.timestamp_ms;
+        } else {
+            search->newest_ms = search->probe_ms - 1;
+        }
+        search->offset = 0;
+        search->probe_ms = search->newest_ms -
+                           (search->newest_ms - MAX(search->below_ms, 0)) / 2;
+    }
+    return err;
+}
+
+enum err log_find_resume(struct log *log, struct log_time_search *search,
+                         struct why *why)
+{
+    return search->timestamp_ms == LOG_MAX_TIMESTAMP
+               ? log_resume_max(log, search, why)
+               : log_resume_time(log, search, why);
+}
+
+enum err log_find_time(struct log *log, int64_t timestamp_ms,
+                       struct log_found *out, struct why *why)
+{
+    struct log_time_search search = {.timestamp_ms = timestamp_ms};
+    enum err err = log_resume_time(log, &search, why);
+
+    *out = search.found;
+    return err;
+}
+
 enum err log_find_max_timestamp(struct log *log, struct log_found *out,
                                 struct why *why)
 {
-    enum err err = log_find_local_max(log, out, why);
-    int64_t below_ms = err ? -1 : MAX(out->timestamp_ms, 0) - 1;
-    int64_t newest_ms = -1;
+    struct log_time_search search = {.timestamp_ms = LOG_MAX_TIMESTAMP};
+    enum err err = log_resume_max(log, &search, why);
 
-    log_each_object(log, 0, log_local_start(log), log_note_newest, &newest_ms);
-    for (int64_t time_ms = newest_ms; !err && below_ms < newest_ms;
-         time_ms = newest_ms - (newest_ms - MAX(below_ms, 0)) / 2) {
-        struct log_found stored;
-
-        err = log_find_stored_time(log, time_ms, &stored, why);
-        if (err || stored.offset >= 0) {
-            *out = stored;
-            below_ms = stored.timestamp_ms;
-        } else {
-            newest_ms = time_ms - 1;
-        }
-    }
+    *out = err ? (struct log_found){-1, -1, -1} : search.found;
     return err;
 }
 

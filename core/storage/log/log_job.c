@@ -80,10 +80,9 @@ static void log_time_job_run(struct log_job *job)
 {
     struct log_time_job *search = container_of(job, struct log_time_job, job);
 
-    search->err = search->timestamp_ms == LOG_MAX_TIMESTAMP
-                      ? log_find_max_timestamp(job->log, &search->found, NULL)
-                      : log_find_time(job->log, search->timestamp_ms,
-                                      &search->found, NULL);
+    search->err = log_find_resume(job->log, &search->progress, NULL);
+    search->found =
+        search->err ? (struct log_found){-1, -1, -1} : search->progress.found;
 }
 
 static void log_time_job_done(struct log_job *job)
@@ -97,6 +96,8 @@ static void log_time_job_done(struct log_job *job)
 
 void log_time_job_submit(struct log_time_job *search)
 {
+    search->progress =
+        (struct log_time_search){.timestamp_ms = search->timestamp_ms};
     search->job = (struct log_job){
         .log = search->log, .run = log_time_job_run, .done = log_time_job_done};
     log_job_submit(&search->job);

@@ -35,6 +35,23 @@ void log_job_limit_wait(struct log_job *job, int64_t wait_ms);
 
 #define LOG_MAX_TIMESTAMP INT64_MIN
 
+/* A search by time that keeps its progress, because the cache may not hold all
+ * the blocks that it reads. */
+struct log_time_search {
+    int64_t timestamp_ms;   /* or LOG_MAX_TIMESTAMP */
+    struct log_found found; /* out, unless there is an error */
+    int64_t offset;         /* private from here on, and 0 at first */
+    bool has_bounds;
+    int64_t below_ms; /* a newer record is above this, and up to newest_ms */
+    int64_t newest_ms;
+    int64_t probe_ms;
+};
+
+/* As log_find_time(). After ERR_LOADING, the next call goes on from there. */
+MUST_USE enum err log_find_resume(struct log *log,
+                                  struct log_time_search *search,
+                                  struct why *why);
+
 /* A search by time that waits for the store. Caller's memory, in use until
  * done. */
 struct log_time_job {
@@ -43,7 +60,8 @@ struct log_time_job {
     void (*done)(struct log_time_job *search); /* in a later turn */
     enum err err;                              /* out: as log_find_time() */
     struct log_found found;                    /* out */
-    struct log_job job;                        /* private */
+    struct log_time_search progress;           /* private from here on */
+    struct log_job job;
 };
 
 void log_time_job_submit(struct log_time_job *search);

@@ -13,6 +13,7 @@ from clients import plain_records
 from config_calls import alter
 from launcher import Broker
 from s3_mock import S3Mock
+from sql_command import rows
 from tier_records import STORAGE_ERROR, batch, fetch, fill, read, value
 from tiering import TIERED, await_offloaded
 from waiting import until
@@ -195,6 +196,26 @@ def test_a_batch_may_be_larger_than_a_block_and_the_cache(
         for offset in 0, 1:
             got, = records.batches(fetch(raw, "t", offset)["Records"])
             assert list(got.records()) == [(offset, None, large)]
+
+
+def test_a_search_may_read_more_blocks_than_the_cache_holds(
+        start_broker, tmp_path):
+    broker = start_broker(**tiering.folder_store(
+        tmp_path / "store", **{"tier.cache": "1MiB"}))
+    with Connection(broker.bootstrap) as raw:
+        calls.create(raw, "t", **TIERED | {
+            "segment.bytes": str(16 * MIB), "local.retention.ms": "-1"})
+        calls.append(raw, "t", batch(0, timestamp=BEGAN_MS + 9999))
+        fill(raw, "t", 10, 500, began_ms=BEGAN_MS)
+        alter(raw, "t", "local.retention.ms", "1")
+        await_offloaded(broker.dir(), "t", 500)
+        assert calls.trim(raw, "t", 10) == (10, 0)  # each search tries block 0
+        assert calls.look_up(raw, "t", BEGAN_MS + 300) == (300, BEGAN_MS + 300)
+        assert calls.look_up(raw, "t", -3, version=11) == (490, BEGAN_MS + 490)
+    assert rows(broker.dir(), f"""
+        select min(offset) as first from records
+        where topic = 't' and timestamp >= {BEGAN_MS + 200}""") == [
+            {"first": 200}]
 
 
 def test_a_failure_of_the_store_is_never_out_of_range(start_broker):
