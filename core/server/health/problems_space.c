@@ -113,21 +113,6 @@ static void space_add(struct problems *problems, const char *cause,
     problems_add(problems, &problem);
 }
 
-static const char *space_upload_remedy(struct arena *arena,
-                                       const struct topic *held_topic)
-{
-    if (held_topic == NULL) {
-        return "let the uploads continue: mend any problem of the store, and "
-               "remove remote.log.copy.disable";
-    }
-    return arena_printf(arena,
-                        "an open transaction holds back the uploads of %s: "
-                        "find it with `tidemark transaction list`, and end it "
-                        "or let it time out",
-                        held_topic->name.ptr)
-        .ptr;
-}
-
 static void space_add_full(struct problems *problems, uint64_t left,
                            const struct space_copies *copies)
 {
@@ -159,8 +144,19 @@ static void space_add_full(struct problems *problems, uint64_t left,
         text = arena_printf(arena,
                             "%s; %s there wait for their upload to the store",
                             text.ptr, units_size_about(arena, backlog.bytes));
-        remedy = arena_printf(arena, "%s; or %s",
-                              space_upload_remedy(arena, backlog.held_topic),
+    }
+    if (backlog.held_topic != NULL) {
+        remedy = arena_printf(arena,
+                              "an open transaction holds back the uploads of "
+                              "%s: find it with `tidemark transaction list`, "
+                              "and end it or let it time out; or %s",
+                              backlog.held_topic->name.ptr, remedy.ptr);
+    }
+    if (backlog.bytes > backlog.held_bytes) {
+        remedy = arena_printf(arena,
+                              "let the uploads continue: mend any problem of "
+                              "the store, and remove remote.log.copy.disable; "
+                              "or %s",
                               remedy.ptr);
     }
     space_add(problems, "full", text, remedy);

@@ -47,6 +47,7 @@ struct store_backlog problems_store_backlog(const struct controller *controller,
             backlog.led_bytes +=
                 bytes > 0 && replica_leads(replica) ? bytes : 0;
             if (bytes > 0 && store_awaits_transaction(replica_log(replica))) {
+                backlog.held_bytes += bytes;
                 backlog.held_topic = topic;
             }
         }

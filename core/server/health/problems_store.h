@@ -12,9 +12,10 @@ struct repair;
 struct store_backlog {
     int64_t bytes;
     int64_t led_bytes; /* of these, in partitions that it leads */
-    /* A topic whose uploads have reached an open transaction, or NULL. */
-    const struct topic *held_topic;
-    bool has_topics; /* the cluster has tiered topics */
+    /* Of all, in partitions whose uploads have reached an open transaction. */
+    int64_t held_bytes;
+    const struct topic *held_topic; /* of one such partition, or NULL */
+    bool has_topics;                /* the cluster has tiered topics */
 };
 
 struct store_backlog problems_store_backlog(const struct controller *controller,

@@ -129,13 +129,20 @@ def test_a_full_disk_names_the_waiting_uploads(new_cluster):
         "cluster", "status", status=None).stdout
 
 
-def test_a_full_disk_names_the_transaction_that_holds_it(new_cluster):
+@pytest.mark.parametrize("has_paused_topic", [False, True])
+def test_a_full_disk_names_the_transaction_that_holds_it(new_cluster,
+                                                         has_paused_topic):
     (one,) = cluster = start(new_cluster, 1, sharing=(1,))
     volume = Shared(one.disk, BYTES, one.folder / "taken")
     one.spawn(**volume.start)
     assert one.serves()
     create_on(one, "t", [1], **{"remote.storage.enable": "true"})
     cluster.produce("t", [b"before"])
+    if has_paused_topic:
+        create_on(one, "paused", [1], **{"remote.storage.enable": "true",
+                                         "remote.log.copy.disable": "true"})
+        for _ in range(3):
+            cluster.produce("paused", [bytes(900_000)])
     with txn.Producer(one.bootstrap, "a") as producer:
         producer.init().send("t", b"open")
         for _ in range(3):
@@ -144,6 +151,8 @@ def test_a_full_disk_names_the_transaction_that_holds_it(new_cluster):
         until("the status names it", lambda: (
             "an open transaction holds back the uploads of t" in one.cli(
                 "cluster", "status", status=None).stdout))
+        assert has_paused_topic == ("remove remote.log.copy.disable" in one.cli(
+            "cluster", "status", status=None).stdout)
         producer.commit()
     cluster.produce("t", [bytes(900_000)])
 
