@@ -185,7 +185,8 @@ def test_a_new_leader_makes_room_with_objects_of_another_size(new_cluster):
                                 "segment.bytes": 3 << 20})
     for _ in range(4):
         cluster.produce("t", [bytes(900_000)])
-    until("it is uploaded", lambda: tiering.starts(one.data, "t")[2] == 3)
+    until("it is uploaded", lambda: tiering.object_names(one.data, "t"))
+    assert tiering.starts(one.data, "t")[2] == 3
     with one.connect() as raw:
         alter(raw, "t", "segment.bytes", str(1 << 20))
     assert reassign(one, "t", [2]) == 0
