@@ -1,4 +1,6 @@
 """Writes to very many partitions make a cluster slow, and cause no election."""
+import os
+
 import pytest
 
 import records
@@ -86,5 +88,8 @@ def test_a_disk_that_hangs_behind_a_queue_loses_its_leadership(new_cluster):
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.timeout(1100)
-def test_ten_thousand_partitions_cause_no_election(cluster):
-    write_twice_without_election(cluster, 10_000)
+def test_ten_thousand_partitions_cause_no_election(new_cluster):
+    """The manual asks for a core for each broker. On two cores, 48 busy disk
+    threads would starve the loops, which send the heartbeats."""
+    fewer = {"limits.disk_threads": 4} if os.process_cpu_count() < 3 else {}
+    write_twice_without_election(new_cluster(**fewer).start(), 10_000)
