@@ -103,7 +103,7 @@ $(STORE_DRIVER): $(OBJ)/tests/it/tier/store_driver.o $(OUT)/lib/io/store.a $(OUT
 it: $(STORE_DRIVER)
 
 # The released versions from which `make upgrade-test` upgrades.
-RELEASED := $(patsubst %,build/released/%/build/tidemark,f61c69df 025423a3 98ffe493 1f66085)
+RELEASED := $(patsubst %,build/released/%/build/tidemark,8f3de75a f61c69df 025423a3 98ffe493 1f66085)
 build/released/%/build/tidemark:
 	+@tests/cluster/build-released $*
 

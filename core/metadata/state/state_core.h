@@ -27,7 +27,7 @@
 #include "metadata/model/transactions_core.h"
 
 enum {
-    STATE_SCHEMA_VERSION = 11,   /* the newest that this program knows */
+    STATE_SCHEMA_VERSION = 12,   /* the newest that this program knows */
     STATE_SCHEMA_OF_PLUGINS = 3, /* from here on, and authors have columns */
     STATE_SCHEMA_OF_DELETED_GROUPS = 4,
     STATE_SCHEMA_OF_CORRECTIONS = 5,

@@ -103,7 +103,7 @@ spec:
             matchLabels: { app: tidemark }
       containers:
         - name: tidemark
-          image: localhost/tidemark:0.11.0 # replace localhost with your registry
+          image: localhost/tidemark:0.12.0 # replace localhost with your registry
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME

@@ -54,13 +54,13 @@ def check_consumer_groups_are_not_offered(node):
 
 
 def test_a_new_cluster_serves_at_the_highest_level(cluster):
-    assert [level(node) for node in cluster] == [11, 11, 11]
+    assert [level(node) for node in cluster] == [12, 12, 12]
     version = cluster[1].cli("--version").stdout.split()[1]
     until("the status shows each broker's level", lambda: [
         (row["supported_level"], row["version"])
-        for row in status(cluster[2])["broker"]] == [(11, version)] * 3)
+        for row in status(cluster[2])["broker"]] == [(12, version)] * 3)
     text = cluster[2].cli("cluster", "status").stdout
-    assert "3 brokers, 0 partitions, feature level 11\n" in text
+    assert "3 brokers, 0 partitions, feature level 12\n" in text
     assert re.search(r"LEADERS +LEVEL +VERSION\n", text)
     assert "stays at" not in text
 
@@ -79,13 +79,13 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
         text=True, capture_output=True, timeout=120, check=True).stdout
     assert re.search(
         r"Feature: tidemark.level\s+SupportedMinVersion: 7\s+"
-        r"SupportedMaxVersion: 11\s+FinalizedVersionLevel: 7\s", described)
+        r"SupportedMaxVersion: 12\s+FinalizedVersionLevel: 7\s", described)
     assert "transaction.version" not in described
     check_transactions_are_refused(one)
     check_consumer_groups_are_not_offered(cluster.controller())
     check_a_transactional_batch_must_be_repeated(cluster)
 
-    # Broker 2 has announced level 11, but it may return with any program.
+    # Broker 2 has announced level 12, but it may return with any program.
     two.kill()
     three.stop()
     del three.settings[LIMIT]
@@ -96,10 +96,10 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
     assert stored_levels(cluster.running()) == {7}
 
     cluster.start(two)
-    until("the level rises", lambda: stored_levels(cluster) == {11})
-    one.wait_says("the cluster's feature level is now 11")
+    until("the level rises", lambda: stored_levels(cluster) == {12})
+    one.wait_says("the cluster's feature level is now 12")
     assert cluster.read("t") == [(0, b"a")]
-    until("all brokers announce it", lambda: {*map(level, cluster)} == {11})
+    until("all brokers announce it", lambda: {*map(level, cluster)} == {12})
     with Producer(cluster, new=True) as p:
         p.send("t", b"b").abort().send("t", b"c").commit()
     await_committed(cluster, "t", [b"a", b"c"])
@@ -111,7 +111,7 @@ def test_a_single_broker_rises_at_its_start_and_never_falls(new_cluster):
     cluster = new_cluster(1)
     cluster.configure(peers=[])
     node = cluster[1]
-    for limit, wanted in ((7, 7), (8, 8), (0, 11), (7, 11)):
+    for limit, wanted in ((7, 7), (8, 8), (0, 12), (7, 12)):
         node.settings[LIMIT] = limit
         assert level(node.start()) == wanted
         node.stop()
@@ -140,7 +140,7 @@ def test_request_percentage_needs_level_9_and_survives_restarts(new_cluster):
     cluster.start(three)
     until("the percentage is stored", lambda: alter(
         three, request_percentage=1 / 3)["ErrorCode"] == 0)
-    until("it is on disk", lambda: stored_levels([two]) == {11} and two.sql(
+    until("it is on disk", lambda: stored_levels([two]) == {12} and two.sql(
         "select request_percentage from quotas")[0][0] == 1 / 3)
     two.stop()
     cluster.start(two)

@@ -1,0 +1,1 @@
+-- 0012_defaults.sql - feature level 12.
