@@ -167,8 +167,8 @@ static const struct args_option cli_consume_options[] = {
     {"config", "FILE", "config file; by default that of `tidemark serve`"},    \
         CLI_LOCAL,                                                             \
         {"allow-delete", NULL,                                                 \
-         "delete absent topics and users; records and replicas\nwithout "      \
-         "asking"},                                                            \
+         "also delete absent topics and users, records and\nreplicas"},        \
+        {"allow-reveal", NULL, "also give masked data new readers"},           \
     {                                                                          \
         "force", NULL, "also topics that somebody has read within a day"       \
     }

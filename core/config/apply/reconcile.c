@@ -89,6 +89,7 @@ static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                    (plan_item_has_definition(item) && plan_item_is_new(item));
     enum reconcile_age age =
         stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
+    enum reconcile_action action;
 
     if (map_find(&reconcile->finished[item->kind], item->name) != NULL ||
         (stays_deleted && !creates) || reconcile_has_months(item) ||
@@ -100,9 +101,12 @@ static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
         age = reconcile_plugin_age(item, reconcile_state(reconcile),
                                    reconcile->options.declared);
     }
-    return reconcile_select(reconcile->options.occasion, item->kind,
-                            map_find(&reconcile->topics, item->name) != NULL,
-                            age);
+    action =
+        reconcile_select(reconcile->options.occasion, item->kind,
+                         map_find(&reconcile->topics, item->name) != NULL, age);
+    /* Only `tidemark apply` has flags. */
+    return action == RECONCILE_RUN && item->needs != NULL ? RECONCILE_WARN
+                                                          : action;
 }
 
 /* The phase of a selected item; RECONCILE_PHASES: it cannot run now. */

@@ -282,8 +282,9 @@ struct plan_item {
     struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 
-    /* Apply leaves the item out until these flags are given; NULL: it does not.
-     */
+    struct str reveals; /* who would newly get masked data; empty: nobody */
+    /* The flags that the item lacks; NULL: none. Apply skips such a deletion.
+     * With any other such item, it changes nothing. */
     const char *needs;
     struct str saved_step; /* its JSON, if it comes from a saved plan */
     struct str why; /* the cause of an error and its remedy; may be empty */
@@ -361,9 +362,9 @@ struct plan_input {
      * Leaves the checks to the controller, and omits unmanaged topics. */
     bool is_for_broker;
     bool allow_delete;  /* --allow-delete */
+    bool allow_reveal;  /* --allow-reveal */
     bool force;         /* --force: also topics that somebody reads */
     bool lacks_mirrors; /* those of the file are not in force */
-    bool confirms_loss; /* a person will be asked about deleted records */
     int64_t now_ms;     /* since 1970 */
     /* Fills in what the state does not tell; NULL: nobody does. */
     void (*look)(void *arg, struct plan_item *items, size_t count,
@@ -377,6 +378,7 @@ struct plan {
     size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
     size_t blocked;           /* ... those that need a flag */
     size_t blocked_losses; /* of these, those that delete records or replicas */
+    size_t blocked_reveals;   /* those that give masked data a new reader */
     size_t blocked_deletions; /* and those that delete a topic, if strict */
     size_t blocked_users;     /* the same for a user */
     size_t blocked_subjects;  /* and for a subject */

@@ -455,16 +455,38 @@ static bool plan_loses_data(const struct plan_item *item)
     return item->loss != NULL || plan_item_drops_replicas(item);
 }
 
-/* A topic goes only if that was asked for, and one in use only by force. With
- * strict = true, records and replicas go only if that was asked for. */
+static bool plan_lacks_delete(const struct plan_input *input,
+                              const struct plan_item *item)
+{
+    return plan_loses_data(item) && !input->allow_delete;
+}
+
+static bool plan_lacks_reveal(const struct plan_input *input,
+                              const struct plan_item *item)
+{
+    return item->reveals.len > 0 && !input->allow_reveal;
+}
+
+/* Records and replicas go, and masked data gets a reader, only if that was
+ * asked for. */
+static void plan_guard_change(const struct plan_input *input,
+                              struct plan_item *item)
+{
+    if (plan_lacks_delete(input, item)) {
+        item->needs = plan_lacks_reveal(input, item)
+                          ? "--allow-delete --allow-reveal"
+                          : "--allow-delete";
+    } else if (plan_lacks_reveal(input, item)) {
+        item->needs = "--allow-reveal";
+    }
+}
+
+/* A topic goes only if that was asked for, and one in use only by force. */
 static void plan_guard(const struct plan_input *input, struct plan_item *item)
 {
     bool is_read = item->last_read_ms > input->now_ms - PLAN_DAY_MS;
 
-    if (plan_loses_data(item) && input->settings->strict &&
-        !input->allow_delete && !input->confirms_loss) {
-        item->needs = "--allow-delete";
-    }
+    plan_guard_change(input, item);
     if (item->kind != PLAN_DELETE) {
         return;
     }
@@ -509,28 +531,6 @@ static void plan_guard_source(struct map *kept, struct plan_item *item)
     }
 }
 
-/* The losses were counted for the new defaults and the new configs together. So
- * if one of these changes is blocked, all are. */
-static void plan_guard_defaults(struct plan_work *work)
-{
-    const char *needs = NULL;
-    bool has_defaults = false;
-
-    for (size_t i = 0; i < work->count; i++) {
-        const struct plan_item *item = &work->items[i];
-
-        if (item->kind == PLAN_CONFIGS) {
-            has_defaults |= item->resource == RESOURCE_DEFAULTS;
-            needs = needs != NULL ? needs : item->needs;
-        }
-    }
-    for (size_t i = 0; has_defaults && i < work->count; i++) {
-        if (work->items[i].kind == PLAN_CONFIGS) {
-            work->items[i].needs = needs;
-        }
-    }
-}
-
 void plan_compare(const struct plan_input *input,
                   const struct topic_settings *defaults, struct plan *plan)
 {
@@ -566,12 +566,12 @@ void plan_compare(const struct plan_input *input,
         plan_guard(input, &work.items[i]);
         plan_guard_source(&kept, &work.items[i]);
     }
-    plan_guard_defaults(&work);
     plan_list_protected(&work);
     for (size_t i = 0; i < work.count; i++) {
         if (work.items[i].needs != NULL) {
             plan->blocked++;
-            plan->blocked_losses += plan_loses_data(&work.items[i]);
+            plan->blocked_losses += plan_lacks_delete(input, &work.items[i]);
+            plan->blocked_reveals += plan_lacks_reveal(input, &work.items[i]);
             plan->blocked_deletions +=
                 input->settings->strict && work.items[i].kind == PLAN_DELETE;
         } else {

@@ -2,7 +2,7 @@
  *
  *   tidemark plan 2 SHA256
  *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
- *    "blocked_deletions":0,"force":false,"blocked_users":0,
+ *    "blocked_reveals":0,"blocked_deletions":0,"force":false,"blocked_users":0,
  *    "seen":{"TOPIC":"SHA256"},
  *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
  *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}],
@@ -352,6 +352,7 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
         memtext_open(&text), JSON_WORD("cluster", input->state->cluster_id),
         JSON_NUMBER("blocked", plan->blocked),
         JSON_NUMBER("blocked_losses", plan->blocked_losses),
+        JSON_NUMBER("blocked_reveals", plan->blocked_reveals),
         JSON_NUMBER("blocked_deletions", plan->blocked_deletions),
         JSON_BOOL("force", input->force),
         JSON_NUMBER("blocked_users", plan->blocked_users),
@@ -529,6 +530,8 @@ static bool file_read_body(struct str body, struct plan_file *out)
     out->plan.blocked = (size_t)MAX(jsontree_number(root, "blocked"), 0);
     out->plan.blocked_losses =
         (size_t)MAX(jsontree_number(root, "blocked_losses"), 0);
+    out->plan.blocked_reveals =
+        (size_t)MAX(jsontree_number(root, "blocked_reveals"), 0);
     out->plan.blocked_deletions =
         (size_t)MAX(jsontree_number(root, "blocked_deletions"), 0);
     out->plan.blocked_users =

@@ -324,13 +324,15 @@ void plan_json_write(const struct plan_item *item, FILE *out)
                      "plugin", item->topic.partitioner.attached->plugin)));
     }
     json_origin(&object, item->origin);
-    JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT("failure", item->failure)),
-             JSON_OPTIONAL(JSON_TEXT("masking", item->masking)),
-             JSON_OPTIONAL(JSON_WORD("needs", item->needs)),
-             JSON_IF(item->why.len > 0, JSON_TEXT("why", item->why)),
-             JSON_IF(json_has_place(item),
-                     JSON_OPTIONAL(JSON_WORD("file", item->file)),
-                     JSON_NUMBER("line", item->line)));
+    JSON_ADD(
+        &object, JSON_OPTIONAL(JSON_TEXT("failure", item->failure)),
+        JSON_OPTIONAL(JSON_TEXT("masking", item->masking)),
+        JSON_IF(item->reveals.len > 0, JSON_TEXT("reveals", item->reveals)),
+        JSON_OPTIONAL(JSON_WORD("needs", item->needs)),
+        JSON_IF(item->why.len > 0, JSON_TEXT("why", item->why)),
+        JSON_IF(json_has_place(item),
+                JSON_OPTIONAL(JSON_WORD("file", item->file)),
+                JSON_NUMBER("line", item->line)));
     jsonwrite_end(&object);
     arena_reset(&arena);
 }

@@ -555,6 +555,7 @@ static size_t plan_count_new_views(const struct plan *plan)
 
     for (size_t i = 0; i < plan->count; i++) {
         count += plan_item_has_definition(&plan->items[i]) &&
+                 plan->items[i].needs == NULL &&
                  str_is_null(plan->items[i].definition_now);
     }
     return count;

@@ -282,6 +282,9 @@ struct plan_warnings plan_warnings_of(const struct plan_item *item,
     for (size_t i = 0; i < item->warnings_count; i++) {
         warnings_add(&list, arena, value_escape(arena, item->warnings[i]));
     }
+    if (item->reveals.len > 0) {
+        warnings_add(&list, arena, value_escape(arena, item->reveals));
+    }
     if (loss != NULL && loss->parts_count == 0) {
         warnings_add(&list, arena, warnings_loss_text(item, loss, arena));
     }

@@ -60,7 +60,7 @@ static int plan_compare(struct job *job, struct settings *settings)
         .config_path = path.len == 0 ? settings->config_path : path.ptr,
         .input = {.allow_delete = plan_flag(job, "allow_delete"),
                   .force = plan_flag(job, "force"),
-                  .confirms_loss = plan_flag(job, "confirms_loss")}};
+                  .allow_reveal = plan_flag(job, "allow_reveal")}};
     struct why why = {""};
     size_t errors;
 
@@ -75,7 +75,6 @@ static int plan_compare(struct job *job, struct settings *settings)
     planned_print(&planned, plan_flag(job, "json"));
     job_send_text(job, "title", str_of(planned.title));
     job_send_text(job, "errors", arena_printf(&job->arena, "%zu", errors));
-    job_send_text(job, "loss", str_of(planned.loss_question));
     if (errors == 0 && plan_flag(job, "steps")) {
         plan_send_steps(job, &planned);
     }

@@ -346,24 +346,44 @@ static size_t apply_count(const struct plan *plan)
     return count;
 }
 
-/* Repeats the title, which a long plan has pushed off the screen. A loss of
- * records or replicas gets a second question. */
+/* Repeats the title, which a long plan has pushed off the screen. */
 static bool apply_agree(struct cli *cli, const struct planned *planned,
                         const struct apply *apply)
 {
-    const char *declined = "nothing was applied";
     struct arena *arena = cli->args->arena;
 
     if (cli_must_ask(cli)) {
         fprintf(apply->is_json ? stderr : stdout, "\n%s\n", planned->title);
     }
-    return cli_agree(cli, declined,
-                     arena_printf(arena, "apply %s?",
-                                  apply_changes(arena, apply->count))
-                         .ptr) &&
-           (planned->loss_question == NULL ||
-            args_has(cli->args, "allow-delete") ||
-            cli_agree(cli, declined, planned->loss_question));
+    return cli_agree(
+        cli, "nothing was applied",
+        arena_printf(arena, "apply %s?", apply_changes(arena, apply->count))
+            .ptr);
+}
+
+static void apply_tell_lacking(struct cli *cli, size_t count, const char *harm,
+                               const char *flag)
+{
+    const char *command = cli->args->operand_count > 0 ? "plan --out" : "apply";
+
+    if (count > 0) {
+        fflush(stdout);
+        fprintf(stderr,
+                "nothing was applied: %s would %s; if you want that, run "
+                "`tidemark %s` with %s\n",
+                apply_changes(cli->args->arena, count), harm, command, flag);
+        cli_take_code(cli, ARGS_FAILED);
+    }
+}
+
+/* The effects were found for the whole plan, so no part of it is applied. */
+static bool apply_check_flags(struct cli *cli, const struct plan *plan)
+{
+    apply_tell_lacking(cli, plan->blocked_losses, "delete records or replicas",
+                       "--allow-delete");
+    apply_tell_lacking(cli, plan->blocked_reveals,
+                       "give masked data a new reader", "--allow-reveal");
+    return plan->blocked_losses + plan->blocked_reveals == 0;
 }
 
 static void apply_tell_skipped(size_t count, const char *noun)
@@ -376,23 +396,16 @@ static void apply_tell_skipped(size_t count, const char *noun)
     }
 }
 
-/* Fails the command if strict = true has held back changes. */
-static void apply_check_blocked(struct cli *cli, const struct plan *plan,
-                                const char *command)
+/* Fails the command if strict = true has held back deletions. */
+static void apply_check_blocked(struct cli *cli, const struct plan *plan)
 {
     fflush(stdout);
-    if (plan->blocked_losses > 0) {
-        fprintf(stderr,
-                "tidemark: skipped %s that would delete records or replicas: "
-                "with strict = true, %s needs --allow-delete\n",
-                apply_changes(cli->args->arena, plan->blocked_losses), command);
-    }
     apply_tell_skipped(plan->blocked_deletions, "topic");
     apply_tell_skipped(plan->blocked_users, "user");
     apply_tell_skipped(plan->blocked_subjects, "subject");
     apply_tell_skipped(plan->blocked_alerts, "alert");
-    if (plan->blocked_losses + plan->blocked_deletions + plan->blocked_users +
-            plan->blocked_subjects + plan->blocked_alerts >
+    if (plan->blocked_deletions + plan->blocked_users + plan->blocked_subjects +
+            plan->blocked_alerts >
         0) {
         cli_take_code(cli, ARGS_FAILED);
     }
@@ -411,7 +424,8 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
         cli_take_code(cli, ARGS_FAILED);
         return;
     }
-    if (args_has(cli->args, "dry-run")) {
+    if (args_has(cli->args, "dry-run") ||
+        !apply_check_flags(cli, planned->plan)) {
         return;
     }
     if (apply.count == 0) {
@@ -420,7 +434,7 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
         cli_take_code(
             cli, apply_run(planned->folder, planned->plan, &apply, cli->args));
     }
-    apply_check_blocked(cli, planned->plan, "--yes also");
+    apply_check_blocked(cli, planned->plan);
 }
 
 /* The plan was reviewed, so there is no question. */
@@ -431,7 +445,8 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
                           .is_json = args_has(args, "json")};
 
     if (file->plan.blocked > 0 &&
-        (args_has(args, "allow-delete") || args_has(args, "force"))) {
+        (args_has(args, "allow-delete") || args_has(args, "allow-reveal") ||
+         args_has(args, "force"))) {
         cli_misuse(cli, "a flag cannot add a change to a saved plan: give "
                         "the flag to `tidemark plan`, and save it again");
         return;
@@ -442,7 +457,7 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
     }
     printf("%.*s", STR_ARG(apply.is_json ? file->json : file->text));
     fflush(stdout);
-    if (args_has(args, "dry-run")) {
+    if (args_has(args, "dry-run") || !apply_check_flags(cli, &file->plan)) {
         return;
     }
     if (apply.count > 0) {
@@ -450,7 +465,7 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
     } else {
         apply_policy(cli->place, &file->plan.policy, &apply);
     }
-    apply_check_blocked(cli, &file->plan, "`tidemark plan --out`");
+    apply_check_blocked(cli, &file->plan);
 }
 
 static void apply_file(struct cli *cli, const char *path)

@@ -20,7 +20,6 @@
 #include "config/settings/settings_warnings.h"
 #include "tools/sql/remote_disk.h"
 #include "plugin/view/topic_view_core.h"
-#include "config/plan/plan_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,64 +75,6 @@ enum err planned_compare_passwords(struct planned *out, struct why *why)
     return ERR_NONE;
 }
 
-/* Whether the command is an apply that will ask on a terminal. */
-static bool planned_will_ask(const struct cli *cli)
-{
-    return strcmp(cli->args->command->name, "apply") == 0 &&
-           cli_must_ask(cli) && !args_has(cli->args, "dry-run");
-}
-
-/* "replicas of 2 topics"; NULL: the plan drops none. */
-static const char *planned_dropped_replicas(const struct plan *plan,
-                                            struct arena *arena)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < plan->count; i++) {
-        count += plan_item_drops_replicas(&plan->items[i]) &&
-                 plan->items[i].needs == NULL;
-    }
-    return count == 0 ? NULL
-                      : arena_printf(arena, "replicas of %zu topic%s", count,
-                                     count == 1 ? "" : "s")
-                            .ptr;
-}
-
-/* One question for all changes that would delete records or replicas; NULL:
- * none would. */
-static const char *planned_loss_question(const struct plan *plan,
-                                         struct arena *arena)
-{
-    const char *replicas = planned_dropped_replicas(plan, arena);
-    struct plan_loss all = {0};
-    size_t topics = 0;
-
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_loss *loss = plan->items[i].loss;
-
-        if (loss != NULL) {
-            all.topic = loss->topic;
-            all.records += loss->records;
-            all.may_be_fewer |= loss->may_be_fewer;
-            all.may_be_more |= loss->may_be_more;
-            topics += MAX(loss->parts_count, (size_t)1);
-        }
-    }
-    if (topics > 1) {
-        all.topic = arena_printf(arena, "%zu topics", topics);
-    }
-    if (topics == 0) {
-        return replicas == NULL
-                   ? NULL
-                   : arena_printf(arena, "delete %s?", replicas).ptr;
-    }
-    return arena_printf(arena, "delete %s of %.*s%s%s for good?",
-                        plan_loss_amount(&all, arena), STR_ARG(all.topic),
-                        replicas == NULL ? "" : " and ",
-                        replicas == NULL ? "" : replicas)
-        .ptr;
-}
-
 static int planned_code(const struct plan *plan, bool is_strict)
 {
     if (plan->kinds[PLAN_ERROR] > 0) {
@@ -153,7 +94,7 @@ enum err planned_compare(struct planned *out, struct why *why)
                                .allow_delete = out->input.allow_delete,
                                .force = out->input.force,
                                .failures = &out->failures,
-                               .confirms_loss = out->input.confirms_loss,
+                               .allow_reveal = out->input.allow_reveal,
                                .look = plan_look_at,
                                .arg = &out->look};
     struct subjects_plan subjects;
@@ -194,7 +135,6 @@ enum err planned_compare(struct planned *out, struct why *why)
     planned_alerts_try(&alerts, out->folder, &out->arena);
     plan_add_alerts(out->plan, &input, alerts);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
-    out->loss_question = planned_loss_question(out->plan, &out->arena);
     out->code = planned_code(out->plan, out->settings->strict);
     return ERR_NONE;
 }
@@ -275,7 +215,7 @@ bool planned_open(struct cli *cli, struct planned *out)
         .has_colours = planned_has_colours(),
         .input = {.allow_delete = args_has(args, "allow-delete"),
                   .force = args_has(args, "force"),
-                  .confirms_loss = planned_will_ask(cli)}};
+                  .allow_reveal = args_has(args, "allow-reveal")}};
     if (profile_choose(args, &profile) != ARGS_DONE) {
         /* Also after misuse, because 2 means that changes are pending. */
         return cli_take_code(cli, ARGS_FAILED);
@@ -481,21 +421,6 @@ static void planned_warn_of_failures(const struct plan_failures *failures)
     }
 }
 
-static void planned_warn_of_replicas(const struct planned *planned)
-{
-    struct arena arena = {0};
-    const char *replicas = planned_dropped_replicas(planned->plan, &arena);
-
-    if (replicas != NULL && !planned->input.allow_delete &&
-        !planned->input.confirms_loss) {
-        fprintf(stderr,
-                "warning: this plan deletes %s; with strict = true, that needs "
-                "--allow-delete\n",
-                replicas);
-    }
-    arena_reset(&arena);
-}
-
 void planned_print(const struct planned *planned, bool is_json)
 {
     if (ask_is_remote(planned->folder)) {
@@ -507,7 +432,6 @@ void planned_print(const struct planned *planned, bool is_json)
     }
     planned_print_lines(planned->plan, is_json, planned->has_colours);
     fflush(stdout);
-    planned_warn_of_replicas(planned);
     planned_warn_of_failures(&planned->failures);
     settings_warn(planned->settings, &planned->look.state, stderr);
 }

@@ -15,8 +15,7 @@ struct planned {
     char *folder; /* the place of the broker: for tools/client/ask.h */
     const char
         *title; /* the first line, which names the cluster and the file */
-    const char *loss_question; /* NULL: no records or replicas go */
-    int code;                  /* with which `tidemark plan` exits */
+    int code;   /* with which `tidemark plan` exits */
 
     bool has_colours; /* from here on for planned_remote.c and tools/job/ */
     const char *config_path; /* the real path */
@@ -39,8 +38,9 @@ struct policy_asker planned_policy_asker(const char *place);
 struct settings *planned_empty_settings(void);
 
 /* Reads the config, asks the broker of its data folder to store all changes,
- * reads the cluster and compares. Options: config, data, allow-delete, force.
- * On success ends with planned_close(). False: the command has failed. */
+ * reads the cluster and compares. Options: config, data, allow-delete,
+ * allow-reveal, force. On success ends with planned_close(). False: the command
+ * has failed. */
 MUST_USE bool planned_open(struct cli *cli, struct planned *out);
 /* Whether a saved plan still fits the cluster of the broker at this place.
  * False: the command has failed. */

@@ -39,7 +39,6 @@ static enum err remote_take_plan(struct planned *out, struct why *why)
 {
     const struct job_answer *answer = &out->answer;
     struct str steps = job_answer_text(answer, "steps");
-    struct str loss = job_answer_text(answer, "loss");
     int64_t errors = 0;
     enum err err = steps.len == 0 ? ERR_NONE
                                   : plan_file_parse("the broker's plan", steps,
@@ -49,7 +48,6 @@ static enum err remote_take_plan(struct planned *out, struct why *why)
     out->steps.plan.kinds[PLAN_ERROR] = (size_t)MAX(errors, 0);
     out->plan = &out->steps.plan;
     out->title = job_answer_text(answer, "title").ptr;
-    out->loss_question = loss.len == 0 ? NULL : loss.ptr;
     out->code = answer->code;
     return err;
 }
@@ -75,7 +73,7 @@ bool planned_remote_open(struct cli *cli, struct planned *out)
         memtext_open(&text), JSON_WORD("verb", "plan"),
         JSON_BOOL("allow_delete", out->input.allow_delete),
         JSON_BOOL("force", out->input.force),
-        JSON_BOOL("confirms_loss", out->input.confirms_loss),
+        JSON_BOOL("allow_reveal", out->input.allow_reveal),
         JSON_BOOL("json", args_has(args, "json")),
         JSON_BOOL("colours", out->has_colours),
         JSON_BOOL("steps", strcmp(args->command->name, "apply") == 0 ||
