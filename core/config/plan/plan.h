@@ -58,6 +58,7 @@ struct plan_plugin {
     const struct settings_plugin *wanted; /* NULL: there shall be none */
     const char *digest;                   /* SHA-256 of its files */
     bool is_same;                         /* set only in an item's chain */
+    int64_t failed; /* records, since `attached` was loaded; of partitioners */
 };
 
 /* A group that has not read records which a change would delete. */

@@ -679,14 +679,14 @@ const struct setting settings_of_partitioner[PARTITIONER_FIELDS] = {
              "counts how many would move; \"guard\": it does not run, and the "
              "broker warns of clients that hash keys differently from Java's."),
     [PARTITIONER_ON_ERROR] =
-        WORD("on_error", struct plugin_words, on_error, "keep",
-             settings_on_error_words, NULL, "reject",
-             "What happens to a record for which the plugin fails. \"keep\": "
-             "it goes to the partition that its client chose, but producers "
-             "wait while the plugin is not loaded; \"murmur2\": to "
-             "the one that Kafka's Java client would choose; \"reject\": the "
-             "client gets an error for its batch; \"dead_letter\": it goes to "
-             "the topic NAME.dlq."),
+        WORD("on_error", struct plugin_words, on_error, "reject",
+             settings_on_error_words, NULL, "dead_letter",
+             "What happens to a record for which the plugin fails. \"reject\": "
+             "the client gets an error for its batch; \"keep\": the record "
+             "goes to the partition that its client chose; \"murmur2\": to "
+             "the one that Kafka's Java client would choose; \"dead_letter\": "
+             "to the topic NAME.dlq. With the first two, producers wait while "
+             "the plugin is not loaded."),
     [PARTITIONER_APPLY_TO] =
         WORD("apply_to", struct plugin_words, apply_to, "all",
              settings_apply_to_words, NULL, "keyed",
