@@ -4,7 +4,8 @@
  *   then for each entry: u64 key, u64 fingerprint, u64 since
  *
  * A change that gives an existing config another fingerprint must raise
- * DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
+ * DECLARED_VERSION, or use declared_add_upgraded(). Otherwise an upgrade would
+ * look like an edit. */
 #include "config/plan/declared_core.h"
 
 #include "base/array.h"
@@ -140,6 +141,27 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     declared_push(builder, entry);
 }
 
+/* former: the fingerprint with the defaults of 0.11. If the last read gave
+ * that one, the declaration keeps its index. Both are mixed, so that it counts
+ * as an edit to write out a default. */
+static void declared_add_upgraded(struct declared_builder *builder,
+                                  struct str topic, enum declared_part part,
+                                  uint64_t fingerprint, uint64_t former)
+{
+    uint64_t key = declared_key(topic, part);
+    const struct declared_entry *old = declared_find(builder->before, key);
+
+    if (fingerprint != former) {
+        fingerprint_int(&fingerprint, (int64_t)former);
+    }
+    if (old != NULL && old->fingerprint == former) {
+        declared_push(builder,
+                      (struct declared_entry){key, fingerprint, old->since});
+    } else {
+        declared_add(builder, topic, part, fingerprint);
+    }
+}
+
 static uint64_t declared_hash_source(const struct plugin_source_file *files,
                                      int32_t count)
 {
@@ -171,25 +193,31 @@ static void declared_hash_settings(uint64_t *hash,
 }
 
 /* Adds the part and its source. lineup: NULL if the settings have none.
- * definition: null, except for a view. */
+ * definition, former_definition: null, except for a view or a pipeline. */
 static void declared_add_plugins(struct declared_builder *builder,
                                  struct str topic, enum declared_part part,
                                  const struct settings_lineup *lineup,
-                                 struct str definition)
+                                 struct str definition,
+                                 struct str former_definition)
 {
     uint64_t settings = 0;
+    uint64_t former = 0;
     uint64_t source = 0;
 
     if (lineup != NULL) {
         fingerprint_int(&settings, lineup->dead_letter_retention_ms);
+        former = settings;
         /* A call of tm.dead_letter in the source sets this too. */
         fingerprint_int(&source, lineup->has_dead_letters);
         for (int32_t i = 0; i < lineup->count; i++) {
             const struct attachment_spec *spec = &lineup->items[i].spec;
+            struct settings_plugin old =
+                settings_plugin_former(&lineup->items[i]);
             uint64_t code =
                 declared_hash_source(spec->files, spec->files_count);
 
             declared_hash_settings(&settings, spec);
+            declared_hash_settings(&former, &old.spec);
             fingerprint_int(&source, (int64_t)code);
             if (part == DECLARED_LINEUP) {
                 declared_add(builder, topic, declared_item_source(i), code);
@@ -197,11 +225,12 @@ static void declared_add_plugins(struct declared_builder *builder,
         }
         if (!str_is_null(definition)) {
             fingerprint_text(&settings, definition);
+            fingerprint_text(&former, former_definition);
         }
     } else if (map_find(&builder->skipped, topic) == NULL) {
         return;
     }
-    declared_add(builder, topic, part, settings);
+    declared_add_upgraded(builder, topic, part, settings, former);
     declared_add(builder, topic, declared_source_of(part), source);
 }
 
@@ -230,28 +259,33 @@ static void declared_add_topic(struct declared_builder *builder,
     declared_add(builder, name, DECLARED_TOPIC, hash);
     declared_add_plugins(builder, name, DECLARED_PARTITIONER,
                          topic->partitioner == NULL ? NULL : &partitioner,
-                         STR_NULL);
+                         STR_NULL, STR_NULL);
     declared_add_plugins(builder, name, DECLARED_SHADOW,
-                         topic->shadow == NULL ? NULL : &shadow, STR_NULL);
-    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers,
+                         topic->shadow == NULL ? NULL : &shadow, STR_NULL,
                          STR_NULL);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers,
+                         STR_NULL, STR_NULL);
 }
 
-/* Adds a view or a pipeline. */
+/* Adds a view or a pipeline. former: as in struct settings_view. */
 static void declared_add_definition(struct declared_builder *builder,
                                     struct str name, bool is_absent,
-                                    struct str definition,
+                                    struct str definition, struct str former,
                                     const struct settings_lineup *plugins)
 {
     uint64_t hash = 0;
+    uint64_t former_hash = 0;
 
     if (is_absent) {
         declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
         return;
     }
+    former = str_is_null(former) ? definition : former;
     fingerprint_text(&hash, definition);
-    declared_add(builder, name, DECLARED_TOPIC, hash);
-    declared_add_plugins(builder, name, DECLARED_LINEUP, plugins, definition);
+    fingerprint_text(&former_hash, former);
+    declared_add_upgraded(builder, name, DECLARED_TOPIC, hash, former_hash);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, plugins, definition,
+                         former);
 }
 
 static void declared_add_subject(struct declared_builder *builder,
@@ -404,13 +438,14 @@ struct declared declared_next(const struct declared *before,
         const struct settings_view *at = &settings->views[i];
 
         declared_add_definition(&builder, str_of(at->name), at->absent,
-                                at->definition, at->serializers);
+                                at->definition, at->former_definition,
+                                at->serializers);
     }
     for (size_t i = 0; i < settings->pipeline_count; i++) {
         const struct settings_pipeline *at = &settings->pipelines[i];
 
         declared_add_definition(&builder, str_of(at->name), at->absent,
-                                at->definition, at->processor);
+                                at->definition, STR_NULL, at->processor);
     }
     for (size_t i = 0; i < settings->subject_count; i++) {
         declared_add_subject(&builder, &settings->subjects[i]);
@@ -419,7 +454,7 @@ struct declared declared_next(const struct declared *before,
         declared_add_alert(&builder, &settings->alerts[i].rule);
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
-                         settings->assignors, STR_NULL);
+                         settings->assignors, STR_NULL, STR_NULL);
     for (size_t i = 0; wanted != NULL && i < wanted->count; i++) {
         declared_add_policy(&builder, &wanted->items[i]);
     }

@@ -3,6 +3,37 @@
 
 enum { FAILURES_SHOWN_MAX = 3 }; /* in one item; the others are counted */
 
+static struct str failures_key(struct str topic, enum attachment_stage stage,
+                               struct arena *arena)
+{
+    return arena_printf(arena, "%d %.*s", (int)stage, STR_ARG(topic));
+}
+
+static void failures_add(struct plan_failures *failures, struct str topic,
+                         enum attachment_stage stage, int64_t failed)
+{
+    struct str key = failures_key(topic, stage, &failures->arena);
+    int64_t *count = map_find(&failures->counts, key);
+
+    if (count == NULL) {
+        count = ARENA_NEW(&failures->arena, int64_t);
+        (void)map_put(&failures->counts, key, count);
+    }
+    *count += failed;
+}
+
+int64_t plan_failures_count(const struct plan_failures *failures,
+                            struct str topic, enum attachment_stage stage,
+                            struct arena *arena)
+{
+    const int64_t *count =
+        failures == NULL
+            ? NULL
+            : map_find(&failures->counts, failures_key(topic, stage, arena));
+
+    return count == NULL ? 0 : *count;
+}
+
 void plan_failures_take(void *arg, const struct jsontree *row, struct str text)
 {
     struct plan_failures *failures = arg;
@@ -12,13 +43,19 @@ void plan_failures_take(void *arg, const struct jsontree *row, struct str text)
     struct str plugin = jsontree_member(row, "plugin")->text;
     struct str problem = jsontree_member(row, "problem")->text;
     int64_t broker = jsontree_number(row, "broker");
+    int64_t failed = jsontree_number(row, "failed");
     bool is_disabled = str_eq(state, STR_LIT("left alone"));
     struct plan_failure *failure;
     enum attachment_stage stage;
 
     (void)text;
-    if ((!is_disabled && !str_eq(state, STR_LIT("cannot load"))) ||
-        !attachment_stage_find(jsontree_member(row, "stage")->text, &stage)) {
+    if (!attachment_stage_find(jsontree_member(row, "stage")->text, &stage)) {
+        return;
+    }
+    if (failed > 0) {
+        failures_add(failures, topic, stage, failed);
+    }
+    if (!is_disabled && !str_eq(state, STR_LIT("cannot load"))) {
         return;
     }
     if (is_disabled) {
@@ -68,5 +105,6 @@ struct str plan_failures_claim(struct plan_failures *failures, struct str topic,
 void plan_failures_fini(struct plan_failures *failures)
 {
     map_fini(&failures->by_topic);
+    map_fini(&failures->counts);
     arena_reset(&failures->arena);
 }

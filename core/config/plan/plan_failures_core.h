@@ -22,6 +22,7 @@ struct plan_failure {
 struct plan_failures {
     struct plan_failure *first;
     struct map by_topic; /* private from here on */
+    struct map counts;   /* of failed records, by stage and topic */
     struct arena arena;
 };
 
@@ -32,6 +33,11 @@ void plan_failures_take(void *arg, const struct jsontree *row, struct str text);
 struct str plan_failures_claim(struct plan_failures *failures, struct str topic,
                                enum attachment_stage stage,
                                struct arena *arena);
+/* The records for which the plugins of this topic or view have failed on all
+ * brokers, since they were loaded. failures: may be NULL. */
+int64_t plan_failures_count(const struct plan_failures *failures,
+                            struct str topic, enum attachment_stage stage,
+                            struct arena *arena);
 void plan_failures_fini(struct plan_failures *failures);
 
 #endif

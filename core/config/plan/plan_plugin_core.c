@@ -46,17 +46,25 @@ static bool options_are_same(const struct settings_plugin *wanted,
     return !jsonscan_next(&old, &old_key, &from) && !old.failed && !new.failed;
 }
 
+static bool plan_settings_match(const struct settings_plugin *wanted,
+                                const struct attachment *now)
+{
+    struct attachment_spec spec = wanted->spec;
+
+    if (wanted->tables_count > 0 && now->options.len > 0 &&
+        !str_eq(spec.options, now->options) &&
+        options_are_same(wanted, now->options)) {
+        spec.options = now->options;
+    }
+    return attachment_spec_matches(&spec, now);
+}
+
 bool plan_plugin_matches(const struct plan_plugin *pair)
 {
-    struct attachment_spec spec = pair->wanted->spec;
-    struct str stored = pair->attached->options;
+    struct settings_plugin former = settings_plugin_former(pair->wanted);
 
-    if (pair->wanted->tables_count > 0 && stored.len > 0 &&
-        !str_eq(spec.options, stored) &&
-        options_are_same(pair->wanted, stored)) {
-        spec.options = stored;
-    }
-    return attachment_spec_matches(&spec, pair->attached);
+    return plan_settings_match(pair->wanted, pair->attached) ||
+           plan_settings_match(&former, pair->attached);
 }
 
 /* The digest of a plugin's files, which topics share. */
@@ -77,7 +85,8 @@ static const char *plan_digest(struct plan_work *work,
     return digest;
 }
 
-bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
+static bool plan_pair_is_same(struct plan_work *work,
+                              struct plan_plugin *plugin)
 {
     const struct settings_plugin *wanted = plugin->wanted;
     const struct attachment *now = plugin->attached;
@@ -96,10 +105,34 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
                (now == NULL || wanted == NULL ||
                 str_eq(now->queue, wanted->spec.queue));
     }
-    return plan_plugin_matches(plugin) && now->flags == wanted->spec.flags &&
+    if (!plan_settings_match(wanted, now)) {
+        return false;
+    }
+    /* New shipped code may move keys or refuse records. */
+    if (work->input->is_for_broker && wanted->is_shipped) {
+        return true;
+    }
+    return now->flags == wanted->spec.flags &&
            strcmp(plugin->digest, plan_digest(work, plugin->source->files,
                                               plugin->source->files_count)) ==
                0;
+}
+
+/* For a broker, the differences that only an upgrade has made do not count. */
+bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
+{
+    struct settings_plugin former;
+
+    if (plan_pair_is_same(work, plugin)) {
+        return true;
+    }
+    if (!work->input->is_for_broker || plugin->wanted == NULL) {
+        return false;
+    }
+    former = settings_plugin_former(plugin->wanted);
+    return plan_pair_is_same(
+        work,
+        &(struct plan_plugin){.attached = plugin->attached, .wanted = &former});
 }
 
 /* Empty, unless a plugin that moves no records replaces a live partitioner. */

@@ -101,7 +101,35 @@ struct settings_plugin {
     /* The options that have a role; they have name, type, initial and roles. */
     const struct plugin_option *with_roles;
     int32_t with_roles_count;
+    bool is_shipped; /* its code comes with the program */
+    /* The values that 0.11 gave to settings which the file leaves out; null if
+     * the default is the same. See settings_plugin_former(). */
+    struct {
+        struct str on_error;
+        struct str on_fetch_error;
+        struct str queue;
+    } former;
 };
+
+/* The plugin with the defaults of 0.11. An upgrade must not stop a client, so a
+ * start or SIGHUP takes a stored plugin with these defaults as unchanged. Only
+ * an apply, or an edit of the declaration, brings the new ones. */
+static inline struct settings_plugin
+settings_plugin_former(const struct settings_plugin *plugin)
+{
+    struct settings_plugin out = *plugin;
+
+    if (!str_is_null(plugin->former.on_error)) {
+        out.spec.words.on_error = plugin->former.on_error;
+    }
+    if (!str_is_null(plugin->former.on_fetch_error)) {
+        out.spec.words.on_fetch_error = plugin->former.on_fetch_error;
+    }
+    if (!str_is_null(plugin->former.queue)) {
+        out.spec.queue = plugin->former.queue;
+    }
+    return out;
+}
 
 /* An option's value in the JSON object, or else its default. The text is null
  * if it has neither. */
@@ -180,6 +208,9 @@ struct settings_view {
     int32_t source_partitions; /* -1: they are not declared */
     const struct topic_view *view;
     struct str definition; /* the view as text: see view/view_write.h */
+    /* The same with the defaults of 0.11, as in settings_plugin_former(); null
+     * if it does not differ. */
+    struct str former_definition;
     /* NULL: the view is absent, or was skipped because of an error. */
     const struct settings_lineup *serializers;
 };

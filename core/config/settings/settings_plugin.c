@@ -135,6 +135,9 @@ static void plugin_store_words(struct plugin_taken *p,
             str_of(fields[PARTITIONER_MODE].words[words.mode]);
         out->spec.words.on_error =
             str_of(fields[PARTITIONER_ON_ERROR].words[words.on_error]);
+        if (slots[PARTITIONER_ON_ERROR].source == SETTING_NOT_GIVEN) {
+            out->former.on_error = STR_LIT("keep");
+        }
         out->spec.words.apply_to =
             str_of(fields[PARTITIONER_APPLY_TO].words[words.apply_to]);
     } else if (out->spec.stage == ATTACHMENT_SERIALIZER) {

@@ -67,6 +67,22 @@ static void load_keep_files(struct plugin_taken *p,
     p->out->spec.files_count = files->count;
 }
 
+/* Whether only the last folder, that of the shipped plugins, has the file. */
+static bool load_is_shipped(const struct plugin_taken *p, struct str name)
+{
+    const struct settings_folders *folders = &p->work->out->plugins;
+
+    for (size_t i = 0; i + 1 < folders->count; i++) {
+        struct str file = arena_printf(p->work->complaints.arena, "%s/%.*s.lua",
+                                       folders->items[i].path, STR_ARG(name));
+
+        if (disk_exists(disk_real(), file.ptr)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum err load_find_files(struct plugin_taken *p,
                                 struct plugin_files *files, struct why *why)
 {
@@ -82,6 +98,7 @@ static enum err load_find_files(struct plugin_taken *p,
         return load_read_inline(p, files, why);
     }
     entry = settings_find_source(p->work, key);
+    p->out->is_shipped = entry == NULL && load_is_shipped(p, key);
     return entry != NULL ? settings_read_source(p->work, key, entry, files, why)
                          : plugin_files_find(disk_real(), out->plugins.items,
                                              out->plugins.count, key,
@@ -109,6 +126,7 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
             const struct settings_plugin *other = at->plugin;
 
             if (str_eq(at->key, key)) {
+                p->out->is_shipped = other->is_shipped;
                 p->out->files = other->files;
                 p->out->spec.files = other->spec.files;
                 p->out->spec.files_count = other->spec.files_count;

@@ -243,8 +243,10 @@ static enum partitioner_verdict partitioner_run(struct runner *runner,
                                 : plugin_partition_turn(state, batch, &absence);
     bool is_absent = turn == PLUGIN_TURN_STUCK;
 
+    /* No record is at fault, so the client may retry. */
     if (is_absent && partitioner->mode == ATTACHMENT_LIVE &&
-        partitioner->on_error == ATTACHMENT_KEEP &&
+        (partitioner->on_error == ATTACHMENT_KEEP ||
+         partitioner->on_error == ATTACHMENT_REJECT) &&
         plugin_partition_has_rest(batch)) {
         partitioner_leave(runner, &call, batch);
         return partitioner_delay(runner, ask, absence.text);
