@@ -37,6 +37,7 @@ struct policy_warning {
     struct str address;
     struct str client_id;
     struct str text;
+    bool reveals; /* hidden data gets a new reader: it needs --allow-reveal */
     struct policy_warning *next;
 };
 
