@@ -2,6 +2,7 @@
  * that proposes those commands. */
 #include "plugin/attach/internal_topics.h"
 
+#include "metadata/model/queue_range_core.h"
 #include "base/array.h"
 #include "base/trace.h"
 #include "metadata/model/mirror_core.h"
@@ -456,6 +457,23 @@ static bool topic_scan_run(struct controller_task *task)
     return false;
 }
 
+/* Whether the queue has stored a dead job, and lacks its TOPIC.dlq. */
+static bool topic_scan_is_awaited(const struct state *state,
+                                  const struct command_change_queues_queue *c)
+{
+    struct internal_topics wanted = {0};
+
+    for (int32_t i = 0; i < c->ranges_count; i++) {
+        wanted.has_dead_letters |=
+            c->ranges[i].death != QUEUE_ALIVE && !c->ranges[i].is_finished;
+    }
+    if (wanted.has_dead_letters) {
+        wanted.topic = topics_resolve(
+            &state->topics, topics_find_id(&state->topics, c->topic_id));
+    }
+    return !internal_topics_are_complete(&wanted, state);
+}
+
 static void topic_scan_on_applied(struct controller_watch *watch,
                                   const struct state_result *result)
 {
@@ -465,13 +483,18 @@ static void topic_scan_on_applied(struct controller_watch *watch,
     const struct topic *topic = result->topic_after;
 
     /* Only the first change of a queue adds an offset. */
-    if ((scan->offsets_count != offsets_count(&state->offsets) ||
-         result->type == COMMAND_CHANGE_GROUPS ||
-         result->type == COMMAND_SET_LINEUP ||
-         result->type == COMMAND_ALTER_DEFAULTS) &&
-        lineup_has_queues(state_assignors(state))) {
+    if (((scan->offsets_count != offsets_count(&state->offsets) ||
+          result->type == COMMAND_CHANGE_GROUPS) &&
+         lineup_has_queues(state_assignors(state))) ||
+        result->type == COMMAND_SET_LINEUP ||
+        result->type == COMMAND_ALTER_DEFAULTS) {
         scan->offsets_count = offsets_count(&state->offsets);
         topic_scan_within(scan, SCAN_QUEUES_MS);
+    }
+    for (int32_t i = 0; i < result->queues.queues_count; i++) {
+        if (topic_scan_is_awaited(state, &result->queues.queues[i])) {
+            topic_scan_within(scan, SCAN_QUEUES_MS);
+        }
     }
     if (result->pipelines_changed ||
         (topic == NULL && result->topic_before != NULL &&
