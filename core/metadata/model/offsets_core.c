@@ -374,6 +374,18 @@ void offsets_set_reader(struct offsets *offsets,
         reader;
 }
 
+bool offsets_load_reader(struct offsets *offsets, struct str group_id,
+                         struct uuid topic_id, uint64_t reader)
+{
+    struct offsets_topic *topic =
+        offsets_find_topic(offsets, group_id, topic_id);
+
+    if (topic != NULL) {
+        topic->reader = reader;
+    }
+    return topic != NULL;
+}
+
 /* Takes a level out when nothing is left in it. */
 static void offsets_tidy(struct offsets *offsets, struct offsets_group *group,
                          int32_t topic_place)

@@ -13,6 +13,8 @@
 #include "metadata/model/progress_core.h"
 #include "metadata/model/rows_core.h"
 
+enum { OFFSETS_READER_LEVEL = 12 }; /* the feature level of view_readers */
+
 struct offset {
     int32_t partition;
     int32_t leader_epoch; /* -1: unknown */
@@ -89,6 +91,9 @@ uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
 /* Sets it. The place must have an offset. */
 void offsets_set_reader(struct offsets *offsets,
                         const struct offset_place *place, uint64_t reader);
+/* Sets it from a row of view_readers. False: the group has no offset there. */
+MUST_USE bool offsets_load_reader(struct offsets *offsets, struct str group_id,
+                                  struct uuid topic_id, uint64_t reader);
 /* To walk through: NULL when the group has none. */
 const struct offsets_group *offsets_find_group(const struct offsets *offsets,
                                                struct str group_id);
