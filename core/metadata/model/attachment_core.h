@@ -94,6 +94,8 @@ struct attachment {
     struct str active_partitions; /* a decimal number */
     uint64_t index;               /* of the command that last changed it */
     int64_t attached_at_ms;
+    /* Routers: when the queue was first declared; 0: at attached_at_ms. */
+    int64_t declared_at_ms;
 };
 
 /* The host's settings as words, as commands and tables have them. */

@@ -273,6 +273,23 @@ void store_set(struct state_store *store, const struct store_entry *entry)
     store_grow(store);
 }
 
+/* A deletion replaces its node, so the table does not grow meanwhile. */
+void store_clear(struct state_store *store)
+{
+    must(!store->has_begun);
+    for (size_t i = 0; i < store->buckets_count; i++) {
+        struct store_node *node = store->buckets[i];
+
+        while (node != NULL) {
+            struct store_node *next = node->next;
+
+            store_set(store, &(struct store_entry){.key = store_key(node)});
+            node = next;
+        }
+    }
+    store->time_ms = STORE_NO_TIME;
+}
+
 bool store_lookup(const struct state_store *store, struct str key,
                   struct store_entry *out)
 {

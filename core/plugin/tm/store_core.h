@@ -25,6 +25,8 @@ void store_free(struct state_store *store);
 void store_load(struct state_store *store, const struct store_entry *entry);
 /* Copies an entry, and notes its key as changed. */
 void store_set(struct state_store *store, const struct store_entry *entry);
+/* Deletes each entry as store_set() does, and forgets the time. */
+void store_clear(struct state_store *store);
 /* Gives the last value of one changed key, and forgets that it has changed.
  * out: valid until the next call. False: no key has changed. */
 MUST_USE bool store_take_change(struct state_store *store,
@@ -49,7 +51,7 @@ MUST_USE bool store_first_due(const struct state_store *store,
 
 /* Notes that an entry with this time has been due. */
 void store_advance(struct state_store *store, int64_t due_ms);
-/* The highest such time, or STORE_NO_TIME. It never goes back. */
+/* The highest such time since store_clear(), or STORE_NO_TIME. */
 int64_t store_time_ms(const struct state_store *store);
 
 /* A time plus a duration, and at most STORE_NEVER. */
