@@ -42,6 +42,7 @@ static const struct args_option cli_alter_options[] = {
     {"partitions", "N",
      "the number of partitions that the topic shall have;\n"
      "more than now"},
+    {"allow-delete", NULL, "also if that deletes stored records"},
     CLI_DRY_RUN,
     {"yes", NULL, "do not ask on a terminal"},
     CLI_JSON,
@@ -257,8 +258,8 @@ static const struct args_command cli_table[] = {
          "Changes configs of topics, and adds partitions. Records that "
          "are there stay\nin their partitions; clients may send later ones "
          "of the same key to another.\n\n"
-         "It warns if the change would delete records or move keys, and then "
-         "asks on a\nterminal.",
+         "A change that would delete records needs --allow-delete. If keys "
+         "would move, it\nwarns, and asks on a terminal.",
      .example = "tidemark topic alter orders --config retention.ms=7d "
                 "--partitions 12",
      OPTIONS(cli_alter_options),

@@ -292,6 +292,11 @@ static enum err topic_alter_settle(const struct topic_alter *alter,
             *changes || !str_eq(c->value, topic_find_override(topic, c->name));
     }
     topic_settings_settle(&settings, topic->partitions[0].replicas_count);
+    /* A mirror's copy follows its source. */
+    if (mirror_of_source(command->source).len == 0 &&
+        topic_check_protection(topic, &settings, why)) {
+        return ERR_POLICY_VIOLATION;
+    }
     if (topic->partitioner != NULL &&
         !str_is_null(topic->partitioner->plugin) &&
         settings.cleanup_policy != topic->settings.cleanup_policy) {

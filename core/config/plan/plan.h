@@ -341,6 +341,17 @@ static inline bool plan_item_is_partitioner(const struct plan_item *item)
     return item->kind == PLAN_PLUGIN || item->kind == PLAN_SHADOW;
 }
 
+/* Turns an item into an error. why: with the remedy; it must outlive the item.
+ */
+void plan_item_refuse(struct plan_item *item, struct str why);
+
+/* NAME.dlq, with the settings that these serializers would give it. NULL: it
+ * does not exist, or they leave its retention alone. */
+const struct topic *plan_find_letters(const struct topics *topics,
+                                      struct str name,
+                                      const struct settings_lineup *wanted,
+                                      struct topic_settings *after);
+
 /* The owner of the plugins that a declared item asks for. */
 struct settings_owner plan_item_owner(const struct plan_item *item);
 

@@ -55,6 +55,16 @@ void plan_warn(struct arena *arena, struct plan_item *item, struct str text)
     *ARRAY_PUSH_LEAN(arena, item->warnings, item->warnings_count) = text;
 }
 
+void plan_item_refuse(struct plan_item *item, struct str why)
+{
+    item->kind = PLAN_ERROR;
+    item->configs = NULL;
+    item->configs_count = 0;
+    item->defaults.reached_count = 0;
+    item->topic.to = 0;
+    item->why = why;
+}
+
 /* Counts partitions that would be added; false, with an item that says so:
  * there would be too many. */
 static bool plan_take_partitions(struct plan_work *work, int32_t count,

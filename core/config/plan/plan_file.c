@@ -46,6 +46,10 @@ enum {
 static_assert(PLAN_DELETE == 8 && PLAN_PIPELINE == 9,
               "the file stores kinds: raise FILE_FORMAT");
 
+#define FILE_LOSS(loss)                                                        \
+    JSON_IF((loss) != NULL, JSON_NUMBER("deletes", (loss)->records),           \
+            JSON_OPTIONAL(JSON_TEXT("deletes_in", (loss)->part_names)))
+
 static void file_hash(struct str text, char hash[FILE_HASH_BYTES])
 {
     uint8_t digest[DIGEST_SHA256_BYTES];
@@ -253,27 +257,23 @@ static void file_write_steps(struct json *body, const struct plan *plan)
 
         if (plan_step_write(item, memtext_open(&step))) {
             jsonwrite_new_line(&steps);
-            JSON_ADD(
-                &steps,
-                JSON_OBJECT(
-                    NULL, JSON_NUMBER("kind", item->kind),
-                    JSON_TEXT("topic", item->name),
-                    JSON_TEXT("view_of", item->view.source),
-                    JSON_BOOL("is_pipeline",
-                              item->resource == RESOURCE_PIPELINE),
-                    JSON_WORD("part", item->part),
-                    JSON_IF(item->protects_count > 0,
-                            JSON_TEXTS("protects", item->protects,
-                                       item->protects_count),
-                            JSON_TEXTS("reading_roles", item->reading_roles,
-                                       item->reading_roles_count)),
-                    JSON_WORD("file", item->file),
-                    JSON_NUMBER("line", item->line),
-                    JSON_IF(item->loss != NULL,
-                            JSON_NUMBER("deletes", item->loss->records),
-                            JSON_OPTIONAL(JSON_TEXT("deletes_in",
-                                                    item->loss->part_names))),
-                    JSON_TEXT("step", memtext_get(&step))));
+            JSON_ADD(&steps,
+                     JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
+                                 JSON_TEXT("topic", item->name),
+                                 JSON_TEXT("view_of", item->view.source),
+                                 JSON_BOOL("is_pipeline",
+                                           item->resource == RESOURCE_PIPELINE),
+                                 JSON_WORD("part", item->part),
+                                 JSON_IF(item->protects_count > 0,
+                                         JSON_TEXTS("protects", item->protects,
+                                                    item->protects_count),
+                                         JSON_TEXTS("reading_roles",
+                                                    item->reading_roles,
+                                                    item->reading_roles_count)),
+                                 JSON_WORD("file", item->file),
+                                 JSON_NUMBER("line", item->line),
+                                 FILE_LOSS(plan_item_deleted(item)),
+                                 JSON_TEXT("step", memtext_get(&step))));
         }
         memtext_free(&step);
     }
@@ -390,17 +390,14 @@ static void file_write_excerpt_of_step(struct json *steps,
         }
         JSON_ADD(&bare, JSON_TREE(NULL, tree));
     }
-    JSON_ADD(
-        steps,
-        JSON_OBJECT(
-            NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
-            JSON_BOOL("is_pipeline", item->resource == RESOURCE_PIPELINE),
-            JSON_TEXT("topic", item->name),
-            JSON_TEXT("view_of", item->view.source),
-            JSON_IF(
-                item->loss != NULL, JSON_NUMBER("deletes", item->loss->records),
-                JSON_OPTIONAL(JSON_TEXT("deletes_in", item->loss->part_names))),
-            JSON_TEXT("step", memtext_get(&step))));
+    JSON_ADD(steps,
+             JSON_OBJECT(
+                 NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
+                 JSON_BOOL("is_pipeline", item->resource == RESOURCE_PIPELINE),
+                 JSON_TEXT("topic", item->name),
+                 JSON_TEXT("view_of", item->view.source),
+                 FILE_LOSS(plan_item_deleted(item)),
+                 JSON_TEXT("step", memtext_get(&step))));
     memtext_free(&step);
     arena_reset(&arena);
 }
@@ -497,7 +494,7 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
         loss->records = jsontree_number(step, "deletes");
         loss->part_names =
             arena_str(arena, jsontree_member(step, "deletes_in")->text);
-        out->loss = loss;
+        *(kind == PLAN_DELETE ? &out->contents : &out->loss) = loss;
     }
     return kind >= 0 && kind < PLAN_ERROR && !str_is_null(out->name) &&
            (out->name.len > 0 || kind == PLAN_CONFIGS || kind == PLAN_LINEUP) &&

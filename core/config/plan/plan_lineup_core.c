@@ -150,6 +150,54 @@ bool plan_compare_lineup(struct plan_work *work, struct plan_item *item,
            now->dead_letter_retention_ms != wanted->dead_letter_retention_ms;
 }
 
+const struct topic *plan_find_letters(const struct topics *topics,
+                                      struct str name,
+                                      const struct settings_lineup *wanted,
+                                      struct topic_settings *after)
+{
+    const struct lineup *now = topics_find_lineup(topics, name);
+    int64_t wanted_ms = wanted->dead_letter_retention_ms;
+    char room[TOPIC_NAME_BYTES_MAX];
+    const struct topic *dlq =
+        topics_find(topics, topic_name_of_dead_letters(name, room));
+
+    if (dlq == NULL || !wanted->has_dead_letters ||
+        wanted_ms == (now == NULL ? 0 : now->dead_letter_retention_ms)) {
+        return NULL;
+    }
+    *after = dlq->settings;
+    after->retention_ms =
+        wanted_ms == 0 ? topics->defaults.retention_ms : wanted_ms;
+    return dlq;
+}
+
+/* A broker takes the serializers without a retention that could delete dead
+ * letters, and reports that. */
+static const struct settings_lineup *
+plan_keep_letters(struct plan_work *work, const struct settings_topic *wanted,
+                  const struct topic *topic)
+{
+    const struct topics *topics = &work->input->state->topics;
+    const struct lineup *now = topics_find_lineup(topics, str_of(wanted->name));
+    struct settings_lineup *copy;
+    struct topic_settings after;
+    const struct topic *dlq = plan_find_letters(topics, str_of(wanted->name),
+                                                wanted->serializers, &after);
+
+    if (dlq == NULL || !topic_settings_keep_less(&dlq->settings, &after)) {
+        return wanted->serializers;
+    }
+    plan_add_topic(work, PLAN_ERROR, wanted, topic, "dead_letter")->why =
+        STR_LIT("a shorter retention could delete dead letters, so only "
+                "`tidemark apply` sets it");
+    copy = ARENA_NEW(work->arena, struct settings_lineup);
+    *copy = *wanted->serializers;
+    copy->dead_letter_retention_ms = now != NULL && now->has_dead_letters
+                                         ? now->dead_letter_retention_ms
+                                         : dlq->settings.retention_ms;
+    return copy;
+}
+
 void plan_compare_serializers(struct plan_work *work,
                               const struct settings_topic *wanted,
                               const struct topic *topic)
@@ -166,6 +214,9 @@ void plan_compare_serializers(struct plan_work *work,
             plan_add_topic(work, PLAN_UNMANAGED, wanted, topic, "serializers");
         }
         return;
+    }
+    if (work->input->is_for_broker && !wanted->absent) {
+        lineup = plan_keep_letters(work, wanted, topic);
     }
     item = plan_add_topic(work, PLAN_LINEUP, wanted, topic, "serializers");
     item->is_early = topic == NULL;

@@ -156,6 +156,7 @@ static void judge_topics(struct judge *judge, const struct jsontree *names)
             plan_judge_add(&judge->found, item->name, warnings.texts[j], arena);
         }
         if (item->loss != NULL && warnings.count > 0) {
+            judge->found.items[first].needs = "allow-delete";
             judge->found.items[first].freed_bytes = item->loss->freed_bytes;
             judge->found.items[first].held_bytes = item->loss->held_bytes;
         }

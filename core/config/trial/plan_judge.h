@@ -17,8 +17,9 @@
 #include "config/trial/plan_look.h"
 
 struct consequence {
-    struct str topic; /* null: it is about security */
-    struct str text;  /* printable; without "warning: " */
+    struct str topic;  /* null: it is about security */
+    struct str text;   /* printable; without "warning: " */
+    const char *needs; /* "allow-delete", "allow-reveal" or NULL */
     /* Of a shorter retention, in the first warning of its topic: */
     int64_t freed_bytes;
     int64_t held_bytes;
@@ -28,6 +29,7 @@ struct consequences {
     struct consequence *items;
     size_t count;
     const char *denial; /* the caller may not make the change; NULL: it may */
+    bool is_unchecked;  /* the only item says why */
 };
 
 /* Copies the texts to the arena. */

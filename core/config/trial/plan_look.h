@@ -80,17 +80,10 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
 /* After plan_add_subjects(): warns of readers of fields that a version lacks.
  */
 void plan_look_at_readers(const struct plan_look *look, struct plan *plan);
-/* Counts again the records that the steps of a saved plan would delete, and
- * prints a warning for each topic that would lose more than the plan says.
- * Errors: ERR_INVALID (a step would delete records, and the plan did not warn
- *         of that). */
+/* Counts again the records that the steps of a saved plan would delete.
+ * Errors: ERR_INVALID (a step would delete far more than the plan says). */
 MUST_USE enum err plan_look_at_saved(struct plan_look *look,
-                                     const struct plan *saved, FILE *warnings,
-                                     struct why *why);
+                                     const struct plan *saved, struct why *why);
 void plan_look_close(struct plan_look *look);
-
-/* Whether a topic could lose records that it keeps today. */
-bool plan_loss_is_possible(const struct topic_settings *before,
-                           const struct topic_settings *after);
 
 #endif

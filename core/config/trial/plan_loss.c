@@ -71,41 +71,9 @@ static bool loss_is_lower(int64_t before, int64_t after)
     return after >= 0 && (before < 0 || after < before);
 }
 
-static bool loss_retains_less(const struct topic_settings *before,
-                              const struct topic_settings *after)
-{
-    struct retain_limits old = loss_limits(before);
-    struct retain_limits new = loss_limits(after);
-
-    return loss_is_lower(old.retention_ms, new.retention_ms) ||
-           loss_is_lower(old.retention_bytes, new.retention_bytes);
-}
-
 static bool loss_compacts(const struct topic_settings *settings)
 {
     return (settings->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
-}
-
-static bool loss_compacts_more(const struct topic_settings *before,
-                               const struct topic_settings *after)
-{
-    return loss_compacts(after) &&
-           (!loss_compacts(before) ||
-            after->compaction_lag_ms_min < before->compaction_lag_ms_min);
-}
-
-static bool loss_ends_tiering(const struct topic_settings *before,
-                              const struct topic_settings *after)
-{
-    return before->is_tiered && !after->is_tiered;
-}
-
-bool plan_loss_is_possible(const struct topic_settings *before,
-                           const struct topic_settings *after)
-{
-    return loss_retains_less(before, after) ||
-           loss_ends_tiering(before, after) ||
-           loss_compacts_more(before, after);
 }
 
 static void loss_add(struct loss_job *job, int64_t offset)
@@ -451,16 +419,17 @@ static void loss_add_partition(const struct plan_look *look,
     job->from = job->to = job->at_once_end = job->log->start;
     if (used->deletion != NULL) {
         loss_find_deleted(job, used, partition);
-    } else if (loss_retains_less(&used->topic->settings, &used->after)) {
+    } else if (topic_settings_retain_less(&used->topic->settings,
+                                          &used->after)) {
         loss_find_expired(job, used, look->now_ms);
     }
-    if (used->deletion == NULL &&
-        loss_ends_tiering(&used->topic->settings, &used->after)) {
+    if (used->deletion == NULL && used->topic->settings.is_tiered &&
+        !used->after.is_tiered) {
         job->to = MAX(job->to, job->log->local_start);
         job->at_once_end = MAX(job->at_once_end, job->log->local_start);
     }
     if (used->deletion == NULL &&
-        loss_compacts_more(&used->topic->settings, &used->after)) {
+        topic_settings_compact_more(&used->topic->settings, &used->after)) {
         loss_find_compacted(job, used, look->now_ms);
     }
     loss_sort_offsets(job);

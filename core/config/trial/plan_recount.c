@@ -6,6 +6,9 @@
 #include "config/plan/plan_warnings.h"
 #include "metadata/model/defaults_core.h"
 
+/* A plan may delete twice as many records as it has counted, and these. */
+enum { RECOUNT_SLACK = 10 };
+
 /* The defaults that count once the saved plan is applied. */
 static struct topic_settings recount_defaults(const struct state *state,
                                               const struct plan *saved,
@@ -68,6 +71,9 @@ static struct plan_item recount_item(const struct plan_look *look,
     struct jsontree *step;
     struct why why;
 
+    if (saved->kind == PLAN_DELETE && saved->resource == RESOURCE_TOPIC) {
+        item.kind = PLAN_DELETE;
+    }
     if ((saved->kind != PLAN_CONFIGS && saved->kind != PLAN_LINEUP) ||
         jsontree_parse(saved->saved_step, arena, &step, &why) != ERR_NONE) {
         return item;
@@ -108,7 +114,7 @@ static const struct plan_loss *recount_find_new(const struct plan_loss *then,
 }
 
 enum err plan_look_at_saved(struct plan_look *look, const struct plan *saved,
-                            FILE *warnings, struct why *why)
+                            struct why *why)
 {
     struct arena arena = {0};
     struct plan_item *items = arena_array(&arena, saved->count, sizeof(*items));
@@ -121,8 +127,8 @@ enum err plan_look_at_saved(struct plan_look *look, const struct plan *saved,
     }
     plan_look_at_usage(look, items, saved->count, &arena);
     for (size_t i = 0; i < saved->count && !err; i++) {
-        const struct plan_loss *then = saved->items[i].loss;
-        const struct plan_loss *now = items[i].loss;
+        const struct plan_loss *then = plan_item_deleted(&saved->items[i]);
+        const struct plan_loss *now = plan_item_deleted(&items[i]);
         const struct plan_loss *unwarned = recount_find_new(then, now, &arena);
 
         if (unwarned != NULL) {
@@ -133,12 +139,13 @@ enum err plan_look_at_saved(struct plan_look *look, const struct plan *saved,
                           STR_ARG(unwarned->topic),
                           plan_loss_amount(unwarned, &arena));
         } else if (now != NULL && then != NULL &&
-                   now->records > then->records) {
-            fprintf(warnings,
-                    "warning: the saved plan now deletes %s of topic %.*s; it "
-                    "had counted %lld\n",
-                    plan_loss_amount(now, &arena), STR_ARG(now->topic),
-                    (long long)then->records);
+                   now->records > 2 * then->records + RECOUNT_SLACK) {
+            err = why_set(why, ERR_INVALID,
+                          "the saved plan is stale: it would now delete %s of "
+                          "topic \"%.*s\", and had counted %lld; run `tidemark "
+                          "plan --out` again",
+                          plan_loss_amount(now, &arena), STR_ARG(now->topic),
+                          (long long)then->records);
         }
     }
     arena_reset(&arena);

@@ -27,12 +27,8 @@ void plan_tier_check(const struct plan_look *look, struct plan_item *item,
     after = config_changes_apply(&changes, item->name);
     config_changes_fini(&changes);
     if (topic_settings_check_tiering(&after, tiering, &why)) {
-        item->kind = PLAN_ERROR;
         item->part = "config";
-        item->configs = NULL;
-        item->configs_count = 0;
-        item->topic.to = 0;
-        item->why = arena_printf(arena, "%s", why.text);
+        plan_item_refuse(item, arena_printf(arena, "%s", why.text));
     }
 }
 

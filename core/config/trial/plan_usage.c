@@ -24,6 +24,7 @@ struct usage {
     struct config_changes changes;
     size_t trials;             /* items with a view or serializers to try */
     struct look_queue *queues; /* for the lineup of the groups */
+    struct arena *plan_arena;
     struct arena arena;
 };
 
@@ -48,7 +49,14 @@ static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
                               const struct topic *topic,
                               const struct topic_settings *after)
 {
-    if (plan_loss_is_possible(&topic->settings, after)) {
+    bool is_own = str_eq(item->name, topic->name);
+    struct why why;
+
+    if (topic_check_protection(topic, after, &why)) {
+        plan_item_refuse(item, arena_printf(usage->plan_arena, "%s%s%s",
+                                            is_own ? "" : topic->name.ptr,
+                                            is_own ? "" : ": ", why.text));
+    } else if (topic_settings_keep_less(&topic->settings, after)) {
         struct look_topic *used = usage_add(usage, topic);
 
         used->cleanup = item;
@@ -90,25 +98,15 @@ static void usage_add_expiry(struct usage *usage, struct look_expiry *expiry)
     }
 }
 
-/* dead_letter.retention becomes the retention.ms of NAME.dlq. */
 static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
 {
-    const struct topics *topics = &usage->look->state.topics;
-    int64_t wanted_ms = item->lineup->dead_letter_retention_ms;
-    char room[TOPIC_NAME_BYTES_MAX];
-    const struct topic *dlq =
-        topics_find(topics, topic_name_of_dead_letters(item->name, room));
     struct topic_settings after;
+    const struct topic *dlq = plan_find_letters(
+        &usage->look->state.topics, item->name, item->lineup, &after);
 
-    if (dlq == NULL || !item->lineup->has_dead_letters ||
-        (wanted_ms == 0 && (item->lineup_now == NULL ||
-                            item->lineup_now->dead_letter_retention_ms == 0))) {
-        return;
+    if (dlq != NULL) {
+        usage_add_cleanup(usage, item, dlq, &after);
     }
-    after = dlq->settings;
-    after.retention_ms =
-        wanted_ms == 0 ? topics->defaults.retention_ms : wanted_ms;
-    usage_add_cleanup(usage, item, dlq, &after);
 }
 
 static bool usage_is_tried(const struct plan_item *item)
@@ -639,7 +637,7 @@ static void usage_try(struct usage *usage, struct plan_item *items,
 void plan_usage_try(struct plan_look *look, struct plan_item *items,
                     size_t count, struct arena *arena)
 {
-    struct usage usage = {.look = look};
+    struct usage usage = {.look = look, .plan_arena = arena};
 
     for (size_t i = 0; i < count; i++) {
         usage_add_item(&usage, &items[i]);
@@ -678,7 +676,7 @@ void plan_usage_each(struct plan_look *look, const struct map *topics,
 void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
                         size_t count, struct arena *arena)
 {
-    struct usage usage = {.look = look};
+    struct usage usage = {.look = look, .plan_arena = arena};
     struct look_expiry expiry = {
         .look = look, .changes = &usage.changes, .arena = &usage.arena};
 

@@ -124,6 +124,19 @@ enum err defaults_normalize(struct str name, struct str *value,
     return err;
 }
 
+bool defaults_keep_less(struct str name, struct str from, struct str to)
+{
+    struct topic_settings before;
+    struct topic_settings after;
+
+    topic_settings_init(&before);
+    before.cleanup_policy = TOPIC_CLEANUP_DELETE | TOPIC_CLEANUP_COMPACT;
+    after = before;
+    return !topic_config_set(&before, name, from, NULL) &&
+           !topic_config_set(&after, name, to, NULL) &&
+           topic_settings_keep_less(&before, &after);
+}
+
 struct str defaults_in(const struct cluster_configs *configs,
                        enum config_layer layer, struct str name)
 {

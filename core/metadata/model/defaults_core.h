@@ -14,7 +14,10 @@
 #include "metadata/model/cluster_configs_core.h"
 #include "metadata/model/topic_config_core.h"
 
-enum { DEFAULTS_BY_ID_LEVEL = 10 }; /* the feature level of LAYER_BY_ID */
+enum {
+    DEFAULTS_BY_ID_LEVEL = 10, /* the feature level of LAYER_BY_ID */
+    DEFAULTS_KEPT_LEVEL = 12,  /* from here on, no start deletes records */
+};
 
 /* Not a default: it marks a broker's complete report, and their agreement. */
 #define DEFAULTS_COMPLETE "complete"
@@ -38,6 +41,10 @@ struct str defaults_built_in(struct str name, struct arena *arena);
  * Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err defaults_normalize(struct str name, struct str *value,
                                      struct arena *arena, struct why *why);
+
+/* Whether this change of a default could delete records of a topic, whatever
+ * its other configs are. */
+bool defaults_keep_less(struct str name, struct str from, struct str to);
 
 /* These give null if the layer has no value. layer: one without resources. */
 struct str defaults_in(const struct cluster_configs *configs,

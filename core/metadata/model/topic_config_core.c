@@ -278,6 +278,40 @@ bool topic_config_deletes_records(struct str name)
     return false;
 }
 
+/* -1 is no limit. */
+static bool topic_limit_falls(int64_t before, int64_t after)
+{
+    return after >= 0 && (before < 0 || after < before);
+}
+
+bool topic_settings_retain_less(const struct topic_settings *before,
+                                const struct topic_settings *after)
+{
+    bool deleted = (before->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0;
+
+    return (after->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
+           (topic_limit_falls(deleted ? before->retention_ms : -1,
+                              after->retention_ms) ||
+            topic_limit_falls(deleted ? before->retention_bytes : -1,
+                              after->retention_bytes));
+}
+
+bool topic_settings_compact_more(const struct topic_settings *before,
+                                 const struct topic_settings *after)
+{
+    return (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
+           ((before->cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0 ||
+            after->compaction_lag_ms_min < before->compaction_lag_ms_min);
+}
+
+bool topic_settings_keep_less(const struct topic_settings *before,
+                              const struct topic_settings *after)
+{
+    return topic_settings_retain_less(before, after) ||
+           topic_settings_compact_more(before, after) ||
+           (before->is_tiered && !after->is_tiered);
+}
+
 void topic_settings_init(struct topic_settings *settings)
 {
     *settings = (struct topic_settings){0};

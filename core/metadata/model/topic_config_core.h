@@ -121,6 +121,15 @@ const struct topic_config *topic_config_find(struct str name);
 /* Whether the config decides which stored records are deleted, or when. */
 bool topic_config_deletes_records(struct str name);
 
+/* Whether a topic could lose records that it keeps today: to retention, to
+ * compaction, or in any way. */
+bool topic_settings_retain_less(const struct topic_settings *before,
+                                const struct topic_settings *after);
+bool topic_settings_compact_more(const struct topic_settings *before,
+                                 const struct topic_settings *after);
+bool topic_settings_keep_less(const struct topic_settings *before,
+                              const struct topic_settings *after);
+
 /* All configs at their defaults. */
 void topic_settings_init(struct topic_settings *settings);
 

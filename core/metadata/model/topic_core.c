@@ -301,6 +301,17 @@ bool topic_is_protected(const struct topic *topic)
     return !str_is_null(topic_find_override(topic, STR_LIT(LABEL_PROTECT)));
 }
 
+enum err topic_check_protection(const struct topic *topic,
+                                const struct topic_settings *after,
+                                struct why *why)
+{
+    return topic_is_protected(topic) &&
+                   topic_settings_keep_less(&topic->settings, after)
+               ? why_set(why, ERR_POLICY_VIOLATION,
+                         "this could delete records, and " LABEL_PROTECTED)
+               : ERR_NONE;
+}
+
 struct str topic_show_plugins(const struct topic *topic, struct str name,
                               struct arena *arena)
 {

@@ -281,6 +281,10 @@ MUST_USE enum err topic_check_writable(const struct topic *topic,
 struct str topic_find_override(const struct topic *topic, struct str name);
 /* Whether config.lua has forbidden its deletion. */
 bool topic_is_protected(const struct topic *topic);
+/* Errors: ERR_POLICY_VIOLATION (it is protected, and would keep less). */
+MUST_USE enum err topic_check_protection(const struct topic *topic,
+                                         const struct topic_settings *after,
+                                         struct why *why);
 /* The value of a read-only config that shows plugins: "tidemark.partitioner" or
  * "tidemark.serializers". Null for other names. topic: NULL has no plugins. */
 struct str topic_show_plugins(const struct topic *topic, struct str name,

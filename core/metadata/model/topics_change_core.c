@@ -134,6 +134,9 @@ static enum err topics_check_inherited(const struct topic *topic,
                                        struct why *why)
 {
     topic_override_settings(topic, &settings);
+    if (topic_check_protection(topic, &settings, why)) {
+        return ERR_POLICY_VIOLATION;
+    }
     if (topic_has_partitioner(topic) &&
         (settings.cleanup_policy & ~topic->settings.cleanup_policy &
          TOPIC_CLEANUP_COMPACT) != 0) {
@@ -156,9 +159,10 @@ enum err topics_check_defaults(const struct topics *topics,
     struct topic *topic;
 
     for (size_t at = 0; !err && topics_next(topics, &at, &topic);) {
-        if (!topic->is_lanes && topics_check_inherited(topic, *defaults, why)) {
-            err = why_wrap(why, ERR_INVALID_CONFIG,
-                           "these defaults do not fit topic \"%s\"",
+        err = topic->is_lanes ? ERR_NONE
+                              : topics_check_inherited(topic, *defaults, why);
+        if (err) {
+            err = why_wrap(why, err, "these defaults do not fit topic \"%s\"",
                            topic->name.ptr);
         }
     }

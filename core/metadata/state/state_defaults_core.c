@@ -2,7 +2,8 @@
  *
  * Each broker reports the defaults of its config file. After the first
  * agreement, a value of the files counts only when an edit gives it a majority.
- * So brokers that join or leave never shorten a retention. */
+ * So brokers that join or leave never change a retention. No edit shortens one:
+ * the former value then stays as a dynamic default, until an apply. */
 #include "metadata/model/defaults_core.h"
 #include "metadata/model/topics_private.h"
 #include "metadata/state/state_private.h"
@@ -262,6 +263,44 @@ static void edit_replace_dynamic(struct edit *edit, const struct tally *tally)
     }
 }
 
+static bool edit_is_inherited(const struct topics *topics, struct str name)
+{
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        if (!topic->is_lanes && !topic_is_view(topic) &&
+            str_is_null(topic_find_override(topic, name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Keeps the value in force if the files' new one could delete records. */
+static bool edit_keep_records(struct edit *edit, const struct tally *tally)
+{
+    struct state *state = edit->step->state;
+    struct str name = tally->name;
+    struct str now;
+
+    if (state->schema_version < DEFAULTS_KEPT_LEVEL ||
+        !topic_config_deletes_records(name)) {
+        return false;
+    }
+    now = defaults_in_force(edit->before, name, &state->arena);
+    if (!defaults_keep_less(name, now,
+                            str_is_null(tally->value)
+                                ? defaults_built_in(name, &state->arena)
+                                : tally->value) ||
+        !edit_is_inherited(&state->topics, name)) {
+        return false;
+    }
+    if (str_is_null(defaults_dynamic(edit->before, name))) {
+        edit_put(edit, LAYER_DYNAMIC, name, now);
+    }
+    return true;
+}
+
 static void edit_adopt(struct edit *edit, const struct tally *tally)
 {
     struct str name = tally->name;
@@ -270,7 +309,7 @@ static void edit_adopt(struct edit *edit, const struct tally *tally)
         return;
     }
     edit_put(edit, LAYER_MAJORITY, name, tally->value);
-    if (!defaults_are_agreed(edit->before)) {
+    if (!defaults_are_agreed(edit->before) || edit_keep_records(edit, tally)) {
         return;
     }
     if (!str_is_null(tally->value) && edit_votes_for(edit, tally)) {

@@ -248,10 +248,13 @@ static void job_start_topic_configs(struct admin_call *call)
 /* It checks both rights first, so that a denial changes nothing. */
 static void job_start_topic_alter(struct admin_call *call)
 {
-    static const struct job_member members[] = {
-        {"topic", JOB_OPERAND},  {"partitions", JOB_OPTION},
-        {"config", JOB_OPTIONS}, {"delete_config", JOB_OPTIONS},
-        {"dry_run", JOB_FLAG},   {0}};
+    static const struct job_member members[] = {{"topic", JOB_OPERAND},
+                                                {"partitions", JOB_OPTION},
+                                                {"config", JOB_OPTIONS},
+                                                {"delete_config", JOB_OPTIONS},
+                                                {"dry_run", JOB_FLAG},
+                                                {"allow_delete", JOB_FLAG},
+                                                {0}};
     static const struct job_kind kind = {.command = "topic alter --yes --json",
                                          .members = members,
                                          .filters_rows = true};
@@ -399,7 +402,8 @@ const struct admin_verb admin_job_verbs[] = {
      ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"topic.alter",
      "Gives a \"topic\" more \"partitions\", sets the object \"config\", and "
-     "resets the names in \"delete_config\"; \"dry_run\" only warns.",
+     "resets the names in \"delete_config\"; \"dry_run\" only warns. Deleting "
+     "records needs \"allow_delete\".",
      job_start_topic_alter, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"topic.trim",

@@ -112,7 +112,8 @@ static enum err delete_records_check(const struct delete_records_item *item,
 {
     int64_t end = replica_high_watermark(found->replica);
 
-    if (found->topic->settings.cleanup_policy == TOPIC_CLEANUP_COMPACT) {
+    if (found->topic->settings.cleanup_policy == TOPIC_CLEANUP_COMPACT ||
+        topic_is_protected(found->topic)) {
         return ERR_POLICY_VIOLATION;
     }
     return item->offset < DELETE_TO_HIGH_WATERMARK || item->offset > end

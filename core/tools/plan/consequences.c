@@ -43,6 +43,8 @@ static void consequences_take(void *arg, const struct jsontree *row,
         plan_judge_add(&answer->found, jsontree_member(row, "topic")->text,
                        warning, answer->arena);
         last = &answer->found.items[answer->found.count - 1];
+        last->needs =
+            arena_str(answer->arena, jsontree_member(row, "needs")->text).ptr;
         last->freed_bytes =
             MAX(jsontree_number(row, "freed_bytes"), INT64_C(0));
         last->held_bytes = MAX(jsontree_number(row, "held_bytes"), INT64_C(0));
@@ -70,6 +72,7 @@ consequences_find(struct cli *cli, struct json_member change, const char *risk)
         err = err ? err : consequences_judge(place, tree, &answer, &why);
     }
     if (err) {
+        answer.found.is_unchecked = true;
         plan_judge_add(&answer.found, STR_NULL,
                        arena_printf(arena, "%s, which could not be checked: %s",
                                     risk, why.text),
@@ -88,7 +91,9 @@ void consequences_print(const struct consequences *found)
 
         if (ask_is_in_job()) {
             JSON_ROW(stdout, JSON_TEXT("topic", at->topic),
-                     JSON_TEXT("warning", at->text), CONSEQUENCE_SPACE(at));
+                     JSON_TEXT("warning", at->text),
+                     JSON_OPTIONAL(JSON_WORD("needs", at->needs)),
+                     CONSEQUENCE_SPACE(at));
         } else if (at->topic.len > 0) {
             print_warning(arena_printf(&arena, "topic %s: %s", at->topic.ptr,
                                        at->text.ptr)
@@ -98,6 +103,25 @@ void consequences_print(const struct consequences *found)
         }
     }
     arena_reset(&arena);
+}
+
+bool consequences_allow(struct cli *cli, const struct consequences *found)
+{
+    for (size_t i = 0; i < found->count; i++) {
+        const char *flag = found->items[i].needs;
+
+        if (flag != NULL && !args_has(cli->args, flag)) {
+            cli_fail(cli,
+                     "nothing was changed, because %s; if you want that, add "
+                     "--%s",
+                     strcmp(flag, "allow-delete") == 0
+                         ? "records could be deleted"
+                         : "masked data would get a new reader",
+                     flag);
+            return false;
+        }
+    }
+    return true;
 }
 
 int consequences_in_job(const char *folder, const struct jsontree *change)

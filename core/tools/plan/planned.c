@@ -328,7 +328,7 @@ bool planned_check_saved(struct cli *cli, const char *place,
     err = planned_compare(&now, why);
     err = err ? err : plan_file_check(file, &now.look.state, why);
     err = err ? err : planned_check_deletions(now.plan, why);
-    err = err ? err : plan_look_at_saved(&now.look, &file->plan, stderr, why);
+    err = err ? err : plan_look_at_saved(&now.look, &file->plan, why);
     planned_close(&now);
     return cli_check(cli, err);
 }

@@ -2,7 +2,8 @@
  *
  * The broker first validates the change of each topic, so that a topic that
  * fails does not change. The others continue, and the exit code is 1. Then come
- * the warnings and the question, and last the configs and the partitions. */
+ * the warnings, the flags and the question, and last the configs and the
+ * partitions. */
 #include "base/jsonwrite.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
@@ -225,9 +226,9 @@ static enum err alter_send(struct client *client, struct str topic,
                : err;
 }
 
-/* Whether the configs could delete records, also from backups. A harmless
- * change gets no warning, even from a cluster that cannot count, such as Apache
- * Kafka. Unknown values and defaults count as harmful. */
+/* Whether the configs could delete records. A harmless change needs no flag,
+ * even on a cluster that cannot count, such as Apache Kafka. Unknown values and
+ * defaults count as harmful. */
 static bool
 alter_may_delete(const struct describe_configs_response_result *known,
                  const struct alter *alter)
@@ -258,8 +259,7 @@ alter_may_delete(const struct describe_configs_response_result *known,
             return true;
         }
     }
-    return plan_loss_is_possible(&before, &after) ||
-           after.is_tiered != before.is_tiered;
+    return topic_settings_keep_less(&before, &after);
 }
 
 static enum err alter_validate(struct client *client, struct str topic,
@@ -288,7 +288,8 @@ static struct consequences alter_judge(struct cli *cli,
 
     /* The console has shown the warnings of a dry run before its change. */
     if (count == 0 || (!alter->may_delete && alter->partitions == -1) ||
-        (ask_is_in_job() && !args_has(cli->args, "dry-run"))) {
+        (ask_is_in_job() && !args_has(cli->args, "dry-run") &&
+         (!alter->may_delete || args_has(cli->args, "allow-delete")))) {
         return found;
     }
     configs = JSON_BEGIN(memtext_open(&text), JSON_NONE);
@@ -307,17 +308,26 @@ static struct consequences alter_judge(struct cli *cli,
         alter->may_delete ? "this may delete stored records"
                           : "this may send keys to other partitions");
     memtext_free(&text);
+    if (found.is_unchecked && alter->may_delete) {
+        found.items[0].needs = "allow-delete";
+    }
     return found;
 }
 
-/* It asks only on a terminal, and also if another topic has failed. */
+/* It asks only on a terminal, and also if another topic has failed. A flag is
+ * consent. */
 static bool alter_agree(struct cli *cli, const struct consequences *found)
 {
     struct cli question = {.args = cli->args};
+    bool asks = false;
 
     consequences_print(found);
-    return found->count == 0 || !cli_can_ask() ||
-           cli_agree(&question, "nothing was altered", "alter anyway?") ||
+    for (size_t i = 0; i < found->count; i++) {
+        asks |= found->items[i].needs == NULL && cli_can_ask();
+    }
+    return (consequences_allow(&question, found) &&
+            (!asks ||
+             cli_agree(&question, "nothing was altered", "alter anyway?"))) ||
            cli_take_code(cli, question.code);
 }
 

@@ -11,6 +11,7 @@
 #include "tools/client/configs.h"
 #include "tools/client/place.h"
 #include "wire/delete_records.h"
+#include "metadata/model/label_core.h"
 #include "tools/plan/consequences.h"
 #include "base/memtext.h"
 #include "tools/topic/freed.h"
@@ -262,45 +263,46 @@ static void trim_advise(struct trim *trim, FILE *out)
             count > 1 ? "; --json has this offset for each partition" : "");
 }
 
-static struct mirror_config trim_ask_mirror(struct trim *trim)
+static struct str trim_ask_config(struct trim *trim, struct str name)
 {
-    return mirror_config_parse(
-        configs_ask_one(trim->cli.client, trim->topic->name,
-                        STR_LIT(TOPIC_MIRROR), trim->arena));
+    return configs_ask_one(trim->cli.client, trim->topic->name, name,
+                           trim->arena);
 }
 
-/* DeleteRecords has no message, and three reasons for POLICY_VIOLATION. */
+/* DeleteRecords has no message for POLICY_VIOLATION. NULL: no reason is known.
+ */
 static const char *trim_explain_policy(struct trim *trim)
 {
-    struct mirror_config mirror = trim_ask_mirror(trim);
+    struct mirror_config mirror =
+        mirror_config_parse(trim_ask_config(trim, STR_LIT(TOPIC_MIRROR)));
 
     if (mirror_is_read_only(mirror.state)) {
         return arena_printf(trim->arena, MIRROR_READ_ONLY, STR_ARG(mirror.name))
             .ptr;
     }
-    return str_is_null(configs_ask_one(trim->cli.client, trim->topic->name,
-                                       CONFIGS_VIEW, trim->arena))
+    if (!str_is_null(trim_ask_config(trim, CONFIGS_VIEW))) {
+        return "it is a view, which is read-only: trim its source topic "
+               "instead";
+    }
+    if (trim_ask_config(trim, STR_LIT(LABEL_PROTECT)).len > 0) {
+        return LABEL_PROTECTED;
+    }
+    return str_eq(trim_ask_config(trim, STR_LIT("cleanup.policy")),
+                  STR_LIT("compact"))
                ? "records of a topic with cleanup.policy=compact can only be "
                  "replaced; set compact,delete to trim it"
-               : "it is a view, which is read-only: trim its source topic "
-                 "instead";
+               : NULL;
 }
 
 /* Foresees that refusal, so that no preview counts records that must stay. */
 static enum err trim_check_policy(struct trim *trim, struct why *why)
 {
-    struct client *client = trim->cli.client;
-    struct str name = trim->topic->name;
+    const char *reason = trim_explain_policy(trim);
 
-    if (!mirror_is_read_only(trim_ask_mirror(trim).state) &&
-        str_is_null(configs_ask_one(client, name, CONFIGS_VIEW, trim->arena)) &&
-        !str_eq(configs_ask_one(client, name, STR_LIT("cleanup.policy"),
-                                trim->arena),
-                STR_LIT("compact"))) {
-        return ERR_NONE;
-    }
-    return why_set(why, ERR_POLICY_VIOLATION, "topic \"%.*s\": %s",
-                   STR_ARG(name), trim_explain_policy(trim));
+    return reason == NULL
+               ? ERR_NONE
+               : why_set(why, ERR_POLICY_VIOLATION, "topic \"%.*s\": %s",
+                         STR_ARG(trim->topic->name), reason);
 }
 
 static void trim_warn(struct trim *trim)
@@ -418,18 +420,20 @@ static void trim_answer(struct trim *trim, int32_t i,
                         const struct delete_records_response_partition *part)
 {
     enum err err = client_error(part->error_code);
+    const char *reason;
 
     if (!err) {
         trim->start[i] = part->low_watermark;
         return;
     }
-    (void)why_set(
-        &trim->cli.why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
-        STR_ARG(trim->topic->name), part->partition_index,
-        err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim) : err_text(err),
-        err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_REQUEST_TIMED_OUT
-            ? "; the records may still be deleted later"
-            : client_remedy(err));
+    reason = err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim) : NULL;
+    (void)why_set(&trim->cli.why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
+                  STR_ARG(trim->topic->name), part->partition_index,
+                  reason != NULL ? reason : err_text(err),
+                  err == ERR_NOT_LEADER_OR_FOLLOWER ||
+                          err == ERR_REQUEST_TIMED_OUT
+                      ? "; the records may still be deleted later"
+                      : client_remedy(err));
     cli_check(&trim->cli, err);
 }
 

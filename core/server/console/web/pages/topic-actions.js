@@ -10,6 +10,7 @@ import {
 const PREVIEW_DELAY_MS = 250;
 const PREVIEW_ROWS = 8;
 const NAMES_SHOWN = 5;
+const RETENTION_HINT = "Such as 7d or 12h; -1 for no limit";
 
 /** @param {string | null} file @param {number | null} line */
 export const placeOf = (file, line) => (file == null ? "a --set of the broker" : line == null ? file : `${file}:${line}`);
@@ -20,7 +21,7 @@ export const placeOf = (file, line) => (file == null ? "a --set of the broker" :
  */
 function wordsOf(action, { topic, ...options }) {
   const words = Object.entries(options).flatMap(([name, given]) =>
-    [given ?? []].flat().map((value) => [`--${name.replace("_", "-")}`, value]));
+    [given ?? []].flat().map((value) => [`--${name.replace("_", "-")}`, value === true ? [] : value]));
   return ["tidemark", "topic", action, topic.startsWith("-") ? [words, "--", topic] : [topic, words]];
 }
 
@@ -45,12 +46,13 @@ const warningsOf = (rows) => rows.filter((row) => row.warning).map(({ warning })
  * @param {{title: string, action: string, body: import("../ui.js").Child}} options @param {() => Row} members @param {() => void} done
  */
 function alterDialog({ body, ...options }, members, done) {
-  const alter = runs("alter", members, done);
   const consent = checkbox("I accept these consequences");
   const warnings = h("div.stack");
   const current = () => JSON.stringify(members());
   /** The members that the warnings belong to. */
   let warned = "";
+  let deletes = false;
+  const alter = runs("alter", () => ({ ...members(), allow_delete: (deletes && warned === current()) || null }), done);
   const isReady = () => {
     if (warned === current()) return consent.control.checked;
     warned = "";
@@ -62,10 +64,12 @@ function alterDialog({ body, ...options }, members, done) {
   const onSubmit = async () => {
     const asked = current();
     if (asked === warned) return alter.onSubmit();
-    const found = warningsOf(await call("topic.alter", { ...members(), dry_run: true }, { signal }));
+    const rows = await call("topic.alter", { ...members(), dry_run: true }, { signal });
+    const found = warningsOf(rows);
     if (asked !== current()) return false;
     if (found.length === 0) return alter.onSubmit();
     warned = asked;
+    deletes = rows.some((row) => row.needs === "allow-delete");
     warnings.replaceChildren(...found, consent);
     warnings.scrollIntoView({ block: "nearest" });
     return false;
@@ -75,6 +79,17 @@ function alterDialog({ body, ...options }, members, done) {
 
 /** @param {HTMLInputElement | HTMLSelectElement} control */
 const valueOf = (control) => control.value.trim() || null;
+
+/**
+ * A box for a retention. Kafka reads a bare 7 as milliseconds, so a typed number needs its unit.
+ * @param {string} value the present one
+ */
+function retentionInput(value = "") {
+  const box = input({ value, placeholder: "default" });
+  box.addEventListener("input", () => box.setCustomValidity(
+    /^\s*\+?[\d.,_]+\s*$/.test(box.value) && box.value !== value ? "Add a unit, such as 7d, 12h or 500ms; -1 means no limit" : ""));
+  return box;
+}
 
 /** @param {string[]} names */
 const someOf = (names) => [
@@ -101,7 +116,7 @@ export function createTopic() {
   const name = input({ required: true, maxlength: 249, autofocus: true });
   const partitions = input({ type: "number", min: 1, placeholder: "default" });
   const copies = input({ type: "number", min: 1, placeholder: "default" });
-  const retention = input({ placeholder: "default" });
+  const retention = retentionInput();
   const cleanup = select([["", "default"], ["delete"], ["compact"], ["compact,delete"]]);
   const others = textarea({ rows: 2, placeholder: "max.message.bytes=4MiB" });
   const members = () => ({
@@ -120,7 +135,7 @@ export function createTopic() {
     body: [
       field("Name", name, "Letters, digits, dots, hyphens and underscores"),
       columns(field("Partitions", partitions, "You can add more later"), field("Copies", copies, "The replication factor")),
-      columns(field("Retention", retention, "Such as 7d or 12h; -1 for no limit"),
+      columns(field("Retention", retention, RETENTION_HINT),
         field("Cleanup", cleanup, "compact keeps the latest of each key")),
       field("Other configs", others, "One KEY=VALUE on each line"),
     ],
@@ -150,8 +165,11 @@ export function addPartitions(topic) {
 
 /** @param {Topic} topic @param {Row} config a row of topic.configs */
 export function editConfig(topic, { name, value, source, about }) {
-  const box = input({ value: value ?? "", autofocus: true });
-  const unit = /\.ms$/.test(name) ? "Milliseconds, or a duration such as 7d" : /\.bytes$/.test(name) && "Bytes, or a size such as 16MiB";
+  const isRetention = /retention\.ms$/.test(name);
+  const box = isRetention ? retentionInput(value ?? "") : input({ value: value ?? "" });
+  const unit = isRetention ? RETENTION_HINT
+    : /\.ms$/.test(name) ? "Milliseconds, or a duration such as 7d" : /\.bytes$/.test(name) && "Bytes, or a size such as 16MiB";
+  box.autofocus = true;
   let resets = false;
   /** @param {string} choice */
   const choose = (choice) => (box.disabled = resets = choice === "default");
