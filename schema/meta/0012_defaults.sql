@@ -1,1 +1,10 @@
 -- 0012_defaults.sql - feature level 12.
+
+-- When a queue was first declared, if its entry has changed since.
+alter table plugin_attachments add column declared_at integer;
+
+-- Has its row from an upgrade of a cluster with queues or pipelines until the
+-- next `tidemark apply`.
+create table awaited_apply (
+    one integer primary key check (one = 1)
+);

@@ -764,9 +764,10 @@ static const char *const settings_isolation_words[] = {"read_uncommitted",
                                                        "read_committed", NULL};
 
 const struct setting settings_of_queue[QUEUE_FIELDS] = {
-    QUEUE("start", TEXT, "latest", 0, (int64_t)36500 * DAY, "earliest",
+    QUEUE("start", TEXT, NULL, 0, (int64_t)36500 * DAY, "earliest",
           "Where a new group starts: \"latest\", \"earliest\", or a duration "
-          "before its first fetch."),
+          "before its first fetch. By default, at the time of its "
+          "declaration."),
     QUEUE("backoff", TEXTS, NULL, 0, INT32_MAX, "{ \"1s\", \"5m\" }",
           "The pauses after each release or timeout: up to 32 durations of at "
           "most 24 days. The last one repeats."),
@@ -776,12 +777,12 @@ const struct setting settings_of_queue[QUEUE_FIELDS] = {
           "A record is dead after so many failed deliveries."),
     QUEUE("window", INT, "100000", 1, QUEUE_WINDOW_MAX, "1000",
           "The most open records of a partition."),
-    QUEUE("isolation", WORD, "read_uncommitted", 0, 0, "read_committed",
+    QUEUE("isolation", WORD, "read_committed", 0, 0, "read_uncommitted",
           "Whether members get only committed records.",
           .words = settings_isolation_words),
     QUEUE("per_member", INT, NULL, 1, QUEUE_WINDOW_MAX, "1",
           "The most records that a member holds on one broker."),
-    QUEUE("dead_letter", FLAG, "false", 0, 1, "true",
+    QUEUE("dead_letter", FLAG, "true", 0, 1, "false",
           "Sends dead records to TOPIC.dlq. Otherwise they are dropped."),
     TEXT("router", PLUGIN, "by-key",
          "Plugin that orders, delays or directs records: its name, or a table "
