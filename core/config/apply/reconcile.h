@@ -10,6 +10,8 @@
 #include "plugin/attach/plugin_manager.h"
 #include "config/plan/reconcile_core.h"
 
+struct dataflow;
+
 struct reconcile_result {
     size_t topics;       /* that were created */
     size_t partitioners; /* that have changed */
@@ -35,6 +37,7 @@ struct reconcile_options {
     const struct settings *settings;
     const struct declared *declared;
     int64_t auth_version; /* of the state, just before `declared` was noted */
+    const struct dataflow *flow_before; /* private: the masks before the run */
     const char *data_folder;
     struct controller *controller;
     struct plugin_manager *plugins;

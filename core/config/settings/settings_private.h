@@ -98,6 +98,7 @@ enum {
     PIPELINE_FIELD_TO,
     PIPELINE_FIELD_PROCESSOR,
     PIPELINE_FIELD_LOOKUP,
+    PIPELINE_FIELD_OPEN,
     PIPELINE_FIELD_START, /* from here on they are in struct pipeline_given */
     PIPELINE_FIELD_PAUSED,
     PIPELINE_FIELD_MEMORY,

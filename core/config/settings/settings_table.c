@@ -887,6 +887,10 @@ const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
         TEXTS("lookup", "{ \"customers\" }",
               "Up to 8 compacted topics that the processor reads with "
               "tm.lookup. They are held in memory."),
+    [PIPELINE_FIELD_OPEN] =
+        TEXTS("open", "{ \"totals\" }",
+              "Targets whose readers may see all that the pipeline writes. If "
+              "a mask exempts the pipeline, each other target needs a mask."),
     [PIPELINE_FIELD_START] = WORD(
         "start", struct pipeline_given, start, "first", settings_start_words,
         NULL, "end", "Where a new pipeline begins to read its sources."),
@@ -901,7 +905,8 @@ const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
     [PIPELINE_FIELD_STATE] =
         WORD("state", struct pipeline_given, state, "present",
              settings_state_words, NULL, "absent",
-             "As for a topic. Deleting a pipeline deletes no topics."),
+             "As for a topic. Its state and dead letters are deleted with it; "
+             "its sources and targets stay."),
 };
 
 const struct setting settings_processor_on_error =
