@@ -76,7 +76,7 @@ static const struct args_option cli_reset_options[] = {
      "a time or a duration, as for --to"},
     {"topic", "TOPIC",
      "all partitions of this topic; may be repeated\n"
-     "(default: all that the group has committed)"},
+     "(default: all partitions that the group reads)"},
     {"partition", "N", "only this partition"},
     {"from-file", "FILE",
      "offsets from a CSV file with the columns topic,\n"

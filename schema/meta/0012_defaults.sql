@@ -8,3 +8,11 @@ alter table plugin_attachments add column declared_at integer;
 create table awaited_apply (
     one integer primary key check (one = 1)
 );
+
+-- The user whose commit last moved a group's offsets in a view.
+create table view_readers (
+    group_id text not null,
+    topic text not null,
+    reader integer not null,
+    primary key (group_id, topic)
+) without rowid;
