@@ -145,8 +145,12 @@ static void plugin_store_words(struct plugin_taken *p,
             str_of(fields[SERIALIZER_MODE].words[words.mode]);
         out->spec.words.on_error =
             str_of(fields[SERIALIZER_ON_ERROR].words[words.on_error]);
-        out->spec.words.on_fetch_error = str_of(
-            fields[SERIALIZER_ON_FETCH_ERROR].words[words.on_fetch_error]);
+        /* The default, "stop", is stored under its name before 0.12. */
+        out->spec.words.on_fetch_error =
+            words.on_fetch_error == 0
+                ? STR_LIT("null")
+                : str_of(fields[SERIALIZER_ON_FETCH_ERROR]
+                             .words[words.on_fetch_error]);
         out->spec.flags =
             words.allow_key_change ? ATTACHMENT_ALLOWS_KEY_CHANGE : 0;
     } else if (out->spec.stage == ATTACHMENT_PROCESSOR) {

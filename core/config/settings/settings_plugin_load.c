@@ -383,6 +383,11 @@ static int32_t load_flags(const struct plugin_manifest *manifest)
     for (unsigned i = 0; i < PLUGIN_HOOKS; i++) {
         flags |= (manifest->hooks & PLUGIN_BIT(i)) != 0 ? of_hook[i] : 0;
     }
+    /* With on = "fetch", redact only refuses what it could not mask later. */
+    if (flags == (ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH) &&
+        str_eq(manifest->name, STR_LIT("redact"))) {
+        return ATTACHMENT_CHECKS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH;
+    }
     return flags;
 }
 

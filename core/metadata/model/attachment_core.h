@@ -66,6 +66,10 @@ enum attachment_flag {
     ATTACHMENT_HAS_STATE = 32,     /* a processor with needs = { "state" } */
     ATTACHMENT_NESTS_SOURCES = 64, /* as its manifest says */
     ATTACHMENT_ASKS_LATE = 128,    /* its source has tm.state.is_late */
+    /* In the place of HAS_ON_PRODUCE, if that hook changes no record. */
+    ATTACHMENT_CHECKS_ON_PRODUCE = 256,
+    ATTACHMENT_RUNS_ON_PRODUCE =
+        ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_CHECKS_ON_PRODUCE,
 };
 
 /* From this feature level on, paths find names with dots, and headers name

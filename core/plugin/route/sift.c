@@ -9,7 +9,7 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 
-enum { SIFT_HOOKS = ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
+enum { SIFT_HOOKS = ATTACHMENT_RUNS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
 
 static bool sift_has_serializers(const struct job *job)
 {
