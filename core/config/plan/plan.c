@@ -12,6 +12,17 @@ struct plan *plan_new(const struct plan_input *input)
     return plan;
 }
 
+void plan_guard_policy(struct plan *plan, const struct plan_input *input)
+{
+    for (const struct policy_warning *at = plan->policy.warnings; at != NULL;
+         at = at->next) {
+        if (at->reveals && !input->allow_reveal) {
+            plan->blocked++;
+            plan->blocked_reveals++;
+        }
+    }
+}
+
 void plan_add_subjects(struct plan *plan, const struct plan_input *input,
                        struct subjects_plan subjects)
 {

@@ -417,6 +417,8 @@ static inline bool plan_has_changes(const struct plan *plan)
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */
 struct plan *plan_new(const struct plan_input *input);
+/* Counts the warnings of plan->policy that lack --allow-reveal. */
+void plan_guard_policy(struct plan *plan, const struct plan_input *input);
 /* Adds the differences that subjects_compare() has found, and borrows them. */
 void plan_add_subjects(struct plan *plan, const struct plan_input *input,
                        struct subjects_plan subjects);

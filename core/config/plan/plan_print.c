@@ -18,9 +18,9 @@ enum {
 
 struct print_line {
     struct plan_line line;
-    struct str details; /* whole lines; may be null */
+    struct str details;   /* whole lines; may be null */
     bool has_own_details; /* they are printed even if another line has them */
-    size_t repeats;     /* further topics with this error */
+    size_t repeats;       /* further topics with this error */
     struct print_line *next;
 };
 
@@ -262,9 +262,9 @@ static void print_take_alerts(struct printer *p, const struct alert_plan *plan)
 }
 
 /* Security is the last group. */
-static void print_take_policy(struct printer *p,
-                              const struct policy_plan *policy)
+static void print_take_policy(struct printer *p, const struct plan *plan)
 {
+    const struct policy_plan *policy = &plan->policy;
     struct print_group *group = ARENA_NEW(&p->arena, struct print_group);
 
     *p->end = group;
@@ -285,6 +285,9 @@ static void print_take_policy(struct printer *p,
     for (const struct policy_warning *at = policy->warnings; at;
          at = at->next) {
         print_take_warning(p, group, at);
+        if (at->reveals && plan->blocked_reveals > 0) {
+            group->last->line.note = STR_LIT("[needs --allow-reveal]");
+        }
     }
     if (!str_is_null(policy->error)) {
         print_append(p, group, '!', STR_LIT("security"), policy->error);
@@ -310,7 +313,7 @@ void plan_print(const struct plan *plan, bool has_colours, FILE *out)
         print_list_group(&p, plan->items[i].name);
     }
     print_take_alerts(&p, &plan->alerts);
-    print_take_policy(&p, &plan->policy);
+    print_take_policy(&p, plan);
     for (struct print_group *group = p.first; group; group = group->next) {
         for (struct print_line *at = group->first; at; at = at->next) {
             print_one(&p, at, has_colours, out);

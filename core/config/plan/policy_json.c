@@ -102,7 +102,8 @@ void policy_json_write(const struct policy_plan *plan, FILE *out)
                  JSON_OPTIONAL(JSON_TEXT("principal", at->principal)),
                  JSON_OPTIONAL(JSON_TEXT("address", at->address)),
                  JSON_OPTIONAL(JSON_TEXT("client_id", at->client_id)),
-                 JSON_OPTIONAL(JSON_TEXT("why", at->text)));
+                 JSON_OPTIONAL(JSON_TEXT("why", at->text)),
+                 JSON_IF(at->reveals, JSON_BOOL("reveals", true)));
     }
     if (!str_is_null(plan->error)) {
         JSON_ROW(out, JSON_WORD("kind", "error"), JSON_WORD("part", "security"),

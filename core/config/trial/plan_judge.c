@@ -225,6 +225,8 @@ static void judge_security(struct judge *judge, const struct jsontree *changes)
 
         plan_judge_add(&judge->found, STR_NULL, value_escape(arena, text),
                        arena);
+        judge->found.items[judge->found.count - 1].needs =
+            at->reveals ? "allow-reveal" : NULL;
     }
     arena_reset(&plan.arena);
 }

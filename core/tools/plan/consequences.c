@@ -111,6 +111,7 @@ bool consequences_allow(struct cli *cli, const struct consequences *found)
         const char *flag = found->items[i].needs;
 
         if (flag != NULL && !args_has(cli->args, flag)) {
+            consequences_print(found);
             cli_fail(cli,
                      "nothing was changed, because %s; if you want that, add "
                      "--%s",

@@ -21,7 +21,8 @@ struct consequences
 consequences_find(struct cli *cli, struct json_member change, const char *risk);
 /* To stderr. A job prints rows {"topic":NAME,"warning":TEXT} instead. */
 void consequences_print(const struct consequences *found);
-/* Fails the command if it lacks a flag that a consequence needs. */
+/* If the command lacks a flag that a consequence needs, prints them all, and
+ * fails it. */
 bool consequences_allow(struct cli *cli, const struct consequences *found);
 
 /* The verb "consequences": prints a row for each warning, and returns the exit

@@ -128,6 +128,7 @@ enum err planned_compare(struct planned *out, struct why *why)
     out->plan = plan_new(&input);
     plan_look_at_settings(&out->look, out->plan);
     plan_look_at_policy(&out->look, input.allow_delete, out->plan);
+    plan_guard_policy(out->plan, &input);
     plan_add_subjects(out->plan, &input, subjects);
     plan_look_at_readers(&out->look, out->plan);
     alerts = alert_plan_compare(out->settings, &out->look.state,

@@ -189,7 +189,7 @@ bool security_client_judge(struct security_client *job)
         job_print_dry_run(job);
         return false;
     }
-    return true;
+    return consequences_allow(&job->cli, &job->consequences);
 }
 
 void security_client_warn(struct security_client *job)

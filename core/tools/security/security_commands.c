@@ -43,6 +43,11 @@
             "this client id; '*': each without a quota of its own"             \
     }
 
+#define SECURITY_ALLOW_REVEAL                                                  \
+    {                                                                          \
+        "allow-reveal", NULL, "also if masked data gets a new reader"          \
+    }
+
 static const struct args_option user_add_options[] = {
     {"write", "TOPIC",
      "allows it to write this topic; 'orders*' is a\nprefix; may be repeated"},
@@ -52,6 +57,7 @@ static const struct args_option user_add_options[] = {
     USER_SUPERUSER,
     USER_PASSWORD,
     {"no-password", NULL, "for a user with a client certificate or a token"},
+    SECURITY_ALLOW_REVEAL,
     CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
@@ -70,16 +76,14 @@ static const struct args_option user_alter_options[] = {
     {"remove-role", "ROLE", "takes this role away; may be repeated"},
     USER_SUPERUSER,
     {"no-superuser", NULL, "leaves it only the rights of its ACLs"},
+    SECURITY_ALLOW_REVEAL,
     CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };
 
 static const struct args_option user_delete_options[] = {
-    SECURITY_YES,
-    CLI_DRY_RUN,
-    CLI_JSON,
-    CLI_DATA,
+    SECURITY_YES, SECURITY_ALLOW_REVEAL, CLI_DRY_RUN, CLI_JSON, CLI_DATA,
 };
 
 static const struct args_option user_forget_options[] = {
@@ -98,6 +102,7 @@ static const struct args_option acl_add_options[] = {
     ACL_RESOURCES,
     {"host", "ADDRESS",
      "only for clients from this address or network,\ne.g. 10.0.0.0/8"},
+    SECURITY_ALLOW_REVEAL,
     CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
@@ -110,6 +115,7 @@ static const struct args_option acl_remove_options[] = {
      "remove denials instead; not needed if operation\nand resource match only "
      "denials"},
     SECURITY_YES,
+    SECURITY_ALLOW_REVEAL,
     CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,

@@ -321,13 +321,15 @@ static bool alter_agree(struct cli *cli, const struct consequences *found)
     struct cli question = {.args = cli->args};
     bool asks = false;
 
+    if (!consequences_allow(&question, found)) {
+        return cli_take_code(cli, question.code);
+    }
     consequences_print(found);
     for (size_t i = 0; i < found->count; i++) {
         asks |= found->items[i].needs == NULL && cli_can_ask();
     }
-    return (consequences_allow(&question, found) &&
-            (!asks ||
-             cli_agree(&question, "nothing was altered", "alter anyway?"))) ||
+    return !asks ||
+           cli_agree(&question, "nothing was altered", "alter anyway?") ||
            cli_take_code(cli, question.code);
 }
 
