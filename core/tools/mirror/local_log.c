@@ -171,7 +171,6 @@ static void local_log_take(struct copier *copier, struct copied_partition *p,
         local_log_fail(copier, p, err, &why);
     } else if (p->batches.len > 0) {
         copier_note(copier, p, NULL);
-        copier_count_withheld(copier, p);
     }
     p->local_start = result->log_start;
     p->batches = STR_NULL;

@@ -182,8 +182,8 @@ static const char *source_remedy(struct source_reader *reader,
         return "allow the mirror's login to read the topic";
     }
     return err == ERR_POLICY_VIOLATION
-               ? "run `tidemark plugin list` there to find a mask or decoder "
-                 "that is disabled or too slow"
+               ? "run `tidemark doctor` there to find a mask or decoder that "
+                 "fails, is disabled or is too slow"
                : "if this lasts, check that broker";
 }
 
@@ -237,6 +237,17 @@ static bool source_owes_records(const struct copied_partition *p)
            (p->source_end < 0 || p->source_end > p->convert.end);
 }
 
+/* Before 0.12, a broker sends null if a plugin fails. Before 0.10, it does not
+ * say which batches its plugins have seen. */
+static bool source_may_send_nulls(const struct connection *source,
+                                  const struct fetch_response_partition *in)
+{
+    enum { LEVEL_WITHOUT_NULLS = 12 };
+
+    return source->is_tidemark && source->known_level < LEVEL_WITHOUT_NULLS &&
+           (in->is_rendered || source->known_level < STATE_SCHEMA_OF_STANDBYS);
+}
+
 static void source_take_batches(struct source_reader *reader,
                                 struct copied_partition *p,
                                 const struct fetch_response_partition *in)
@@ -245,10 +256,7 @@ static void source_take_batches(struct source_reader *reader,
     struct why why;
     enum err err;
 
-    /* An older Tidemark does not say which batches its plugins have seen. */
-    p->convert.may_withhold = in->is_rendered || (reader->source.is_tidemark &&
-                                                  reader->source.known_level <
-                                                      STATE_SCHEMA_OF_STANDBYS);
+    p->convert.may_withhold = source_may_send_nulls(&reader->source, in);
     err = convert_answer(
         &p->convert,
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
@@ -268,6 +276,11 @@ static void source_take_batches(struct source_reader *reader,
     p->is_stuck = err || (p->is_stuck && in->high_watermark > before.end);
     if (err == ERR_INVALID) {
         copier_stop(reader->copier, p, &why);
+    } else if (err == ERR_POLICY_VIOLATION) {
+        copier_fail(reader->copier, p,
+                    mirror_fault_new(
+                        &reader->arena, "source_plugin", p->topic.ptr, why.text,
+                        "correct that plugin, or upgrade the source"));
     } else if (err) {
         copier_fail(reader->copier, p,
                     mirror_fault_new(
