@@ -127,6 +127,12 @@ where group_id = ? and topic = ? and partition = ? and last_offset = ?;
 -- QUEUE_RANGES_DELETE: queue_ranges clear
 delete from queue_ranges where group_id = ? and topic = ? and partition = ?;
 
+-- AWAITED_APPLY_PUT: awaited_apply put
+insert into awaited_apply values (1);
+
+-- AWAITED_APPLY_DELETE: awaited_apply delete
+delete from awaited_apply;
+
 -- QUEUE_FENCE_PUT: queue_fence put
 insert or replace into queue_fence values (1, ?);
 
@@ -246,6 +252,10 @@ insert or replace into plugin_attachments (topic, stage, plugin, generation,
     by_principal, by_client_id, by_address, by_file, by_line, place,
     group_pattern, on_fetch_error, flags, first_epochs)
 values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
+
+-- PLACE_DECLARED: plugin_attachments declared_at
+update plugin_attachments set declared_at = ?
+where topic = '' and stage = 'router' and place = ?;
 
 -- PLACE_QUEUE: plugin_attachments queue
 update plugin_attachments set queue = ?

@@ -129,12 +129,27 @@ static void loss_check_search(struct log_job *job)
     p->old_end = MIN(check->old.end, p->records_end);
 }
 
+/* Ends the deletion before the work of awaited readers. Markers and aborted
+ * records, from records_end on, are not work. */
+static void loss_check_hold(struct loss_check *check)
+{
+    struct command_note_losses_partition *p = &check->deletion;
+    int64_t end = MAX(check->awaited, check->forced_end);
+
+    if (end < p->records_end) {
+        check->held_end = p->records_end;
+        p->records_end = p->end = end;
+        p->old_end = p->old_first < end ? MIN(p->old_end, end) : 0;
+    }
+}
+
 static void loss_check_searched(struct log_job *job)
 {
     struct loss_check *check = container_of(job, struct loss_check, job);
     struct loss_checker *checker = check->checker;
 
-    if (!check->has_readers && check->old.end == 0) {
+    loss_check_hold(check);
+    if (check->lowest >= check->deletion.end && check->deletion.old_end == 0) {
         loss_check_answer(check, true);
     }
     if (--checker->searches > 0) {
@@ -156,12 +171,19 @@ static bool loss_check_plan(struct loss_check *check, const struct state *state,
     const struct pipelines *pipelines = state->topics.pipelines;
     struct topic_readers readers = readers_of(all, p->topic_id);
 
+    check->lowest = check->awaited = INT64_MAX;
     if (topic == NULL || state->schema_version < STATE_SCHEMA_OF_LOSSES) {
         return false;
     }
     for (int32_t i = 0; i < readers.count; i++) {
-        check->has_readers |= readers_position(state, &readers.items[i],
-                                               p->index, p->start) < p->end;
+        const struct topic_reader *reader = &readers.items[i];
+        int64_t position = readers_position(state, reader, p->index, p->start);
+
+        check->lowest = MIN(check->lowest, position);
+        if (position < p->end &&
+            readers_is_awaited(state, reader->place.group_id)) {
+            check->awaited = MIN(check->awaited, position);
+        }
     }
     for (int32_t i = 0; i < pipelines_count(pipelines); i++) {
         if (p->cause == LOSS_RETENTION && topic->settings.retention_ms > 0 &&
@@ -172,7 +194,7 @@ static bool loss_check_plan(struct loss_check *check, const struct state *state,
                 .wall_ms = env_wall_ms(loop_env(loop_current()))};
         }
     }
-    return check->has_readers || check->old.until > 0;
+    return check->lowest < p->end || check->old.until > 0;
 }
 
 /* Checks without a reader behind do not wait for a running command. */
@@ -189,7 +211,11 @@ static void loss_check_sort(struct env_task *task)
     {
         struct loss_check *check = container_of(node, struct loss_check, node);
 
-        if (checker->is_overdue || !loss_check_plan(check, state, all)) {
+        if (!loss_check_plan(check, state, all)) {
+            loss_check_answer(check, true);
+        } else if (checker->is_overdue) {
+            check->deletion.records_end = check->deletion.end;
+            loss_check_hold(check);
             loss_check_answer(check, true);
         } else if (!is_busy && checker->searches < CHECKS_AT_ONCE) {
             list_remove(node);

@@ -1,5 +1,7 @@
 /* loss_check.h - before a leader deletes records, the metadata notes the queues
- * and pipelines that have not finished them.
+ * and pipelines that have not finished them. If only retention.ms wants the
+ * deletion, it ends at the first record that an awaited reader has not
+ * finished.
  *
  * The checks of all partitions share one command. If no reader is behind, a
  * check writes nothing. */
@@ -30,15 +32,19 @@ struct loss_checker {
 struct loss_check {
     struct loss_checker *checker;
     struct log *log; /* stays open until done has returned */
-    struct command_note_losses_partition
-        deletion;                           /* the check completes it */
-    void (*done)(struct loss_check *check); /* in a later turn */
+    struct command_note_losses_partition deletion; /* the check completes it */
+    void (*done)(struct loss_check *check);        /* in a later turn */
     void *arg;
     bool is_shared; /* the start, so the deletion needs a controller anyway */
+    int64_t forced_end; /* the deletion below it waits for no reader */
+    /* Out. The check has lowered deletion.end, and keeps the expired records
+     * below this offset; 0: it keeps none. */
+    int64_t held_end;
     /* Out. False: the leader was replaced, stops, or has no controller. */
     bool may_delete;
     struct call call; /* private from here on */
-    bool has_readers; /* that are behind */
+    int64_t lowest;   /* position of all readers */
+    int64_t awaited;  /* the same of those for which retention.ms waits */
     struct log_old_search old;
     struct log_job job;
     struct list node;

@@ -362,6 +362,11 @@ int64_t replica_records_end(struct replica *replica, int64_t end);
 int64_t replica_records_end_at(struct replica *replica, int64_t at_ms);
 /* The last stable offset when it began to lead. */
 int64_t replica_led_from(const struct replica *replica);
+/* Of a leader. The records below this offset have expired, but some stay for a
+ * queue or a pipeline; 0: retention waits for no reader. */
+int64_t replica_held_end(const struct replica *replica);
+/* Whether it has refused its last append, since such records fill a disk. */
+bool replica_holds_producers(const struct replica *replica);
 /* The size of its .log files. */
 uint64_t replica_bytes(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);

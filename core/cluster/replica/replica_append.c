@@ -275,6 +275,10 @@ static void replica_append_write(struct replica_append *append)
     struct replica *replica = append->replica;
     enum err err = replica_append_check(append);
 
+    /* This is not an error of the disk, so the leader does not resign. */
+    if (err == ERR_NONE && replica_losses_refuse_append(replica)) {
+        err = ERR_FULL;
+    }
     if (err != ERR_NONE) {
         replica_append_finish(append, err);
         return;

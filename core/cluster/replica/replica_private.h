@@ -120,8 +120,11 @@ struct replica {
     struct env_timer shed; /* see producer_state_shed() */
     bool is_shed_set;
     struct loss_checker *checker;
-    int64_t checked_end;  /* this leader may delete the records below it */
-    int64_t check_at_ms;  /* no check begins earlier; INT64_MAX: one runs */
+    int64_t checked_end;      /* this leader may delete the records below it */
+    int64_t check_at_ms;      /* no check begins earlier; INT64_MAX: one runs */
+    _Atomic int64_t held_end; /* see replica_held_end() */
+    _Atomic bool holds_producers;    /* see replica_holds_producers() */
+    int64_t follower_short_until_ms; /* it has asked for room */
     _Atomic bool read;    /* somebody asked for the log: was_read was sent */
     struct mail was_read; /* sent again only after read_is_known was cleared */
     bool read_is_known;   /* was_read has arrived; the owner loop's */
@@ -258,6 +261,10 @@ bool replica_losses_finish(struct replica *replica,
 /* How far retention may delete now. If `end` is higher, it starts a check,
  * after which retention continues. */
 int64_t replica_losses_allow(struct replica *replica, int64_t end);
+/* After a round of retention: ends a hold whose records are no longer due. */
+void replica_losses_review_hold(struct replica *replica);
+/* Whether producers must wait, because held records fill a disk. */
+bool replica_losses_refuse_append(struct replica *replica);
 
 /* replica_tier.c */
 /* Call it before the replica takes a new start. objects: may be NULL.

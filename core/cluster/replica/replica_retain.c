@@ -45,12 +45,19 @@ static bool replica_take_read(struct replica *replica)
     return was_read;
 }
 
-/* Only the leader raises the local start, so a follower asks it for room. */
+/* Whether the log keeps expired records, as it does for a reader's sake. */
+static bool replica_keeps_expired(const struct replica *replica)
+{
+    return log_expired_end(replica->log) > log_start_offset(replica->log);
+}
+
+/* Only the leader raises the local start, or lets producers wait. So a follower
+ * asks it for room. */
 static int64_t replica_retain_tiers(struct replica *replica, int64_t wall_ms)
 {
     struct log *log = replica->log;
     bool is_short =
-        log_tiered_end(log) >= 0 &&
+        (log_tiered_end(log) >= 0 || replica_keeps_expired(replica)) &&
         log_space_is_short(log, mirror_is_read_only(replica->mirror));
 
     replica->asks_for_room = is_short && !replica_leads(replica);
@@ -63,9 +70,11 @@ static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
     int64_t due;
     int64_t tiers_due;
 
-    log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
+    log_expiry_limit(replica->log, replica_losses_allow(replica, 0),
+                     replica_held_end(replica) > 0);
     due = log_retain(replica->log, wall_ms);
     tiers_due = replica_retain_tiers(replica, wall_ms);
+    replica_losses_review_hold(replica);
     (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
     return MIN(due, tiers_due);
 }
@@ -128,13 +137,21 @@ static void replica_shed(struct env_timer *timer)
 
 void replica_want_room(struct replica *replica)
 {
-    if (replica->tiered != NULL && replica_is_open(replica)) {
+    if (replica_is_open(replica) &&
+        (replica->tiered != NULL || replica_keeps_expired(replica))) {
         replica_retain_in(replica, RETAIN_ROOM_MS);
     }
 }
 
 void replica_make_room_for_follower(struct replica *replica)
 {
+    if (log_tiered_end(replica->log) < 0) {
+        /* The follower asks again in each round of its retention. */
+        replica->follower_short_until_ms =
+            env_now_ms(replica->env) +
+            2 * MAX(replica->retention_check_ms, (int64_t)RETAIN_RETRY_MS);
+        return;
+    }
     replica->asked_start =
         MIN(log_local_start(replica->log) + 1, log_end_offset(replica->log));
     replica_want_room(replica);

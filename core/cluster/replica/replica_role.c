@@ -240,6 +240,7 @@ void replica_take_role(struct replica *replica,
     log_hold_expired(replica->log, core->start.is_shared);
     if (is_new) {
         replica->checked_end = 0;
+        atomic_store(&replica->held_end, 0);
     }
     if (!was_writable) {
         replica->writable_at_ms = env_now_ms(replica->env);

@@ -10,7 +10,7 @@ static int64_t plan_count_dropped(const struct state *state,
                                   const struct offsets_group *group)
 {
     struct queue_settings settings =
-        queue_settings_of(lineup, &state->group_configs,
+        queue_settings_of(lineup, &state->group_configs, state->schema_version,
                           str_sub(group->group_id, group->group_id_bytes));
     int64_t count = 0;
 
@@ -52,13 +52,13 @@ static void plan_warn_of_queues(struct plan_work *work, struct plan_item *item,
         count += MAX(more, 0);
     }
     if (count > 0) {
-        plan_warn(
-            work->arena, item,
-            arena_printf(work->arena,
-                         "this drops %lld open record%s that failed too often "
-                         "or await a dead letter (see the SQL table "
-                         "queue_ranges): set dead_letter = true to keep them",
-                         (long long)count, count == 1 ? "" : "s"));
+        plan_warn(work->arena, item,
+                  arena_printf(
+                      work->arena,
+                      "this drops %lld open record%s that failed too often "
+                      "or await a dead letter (see the SQL table "
+                      "queue_ranges): remove dead_letter = false to keep them",
+                      (long long)count, count == 1 ? "" : "s"));
     }
 }
 

@@ -215,28 +215,15 @@ void plan_routers_try(const struct plan_look *look,
                       const struct look_queue *queue, size_t samples,
                       struct plan_item *item, struct arena *arena);
 
-/* Appends a remark to the item's line. */
-void plan_routers_note(struct plan_item *item, struct str text,
-                       struct arena *arena);
-
-enum expiry_kind {
-    EXPIRY_WAIT,    /* a queue's delay and back-off */
-    EXPIRY_BACKLOG, /* the age of a reader's unfinished records */
-    EXPIRY_OUTPUT,  /* the age of a pipeline's output when it is written */
-};
-/* A time of a queue or pipeline that a topic's retention must exceed. */
+/* A source of a pipeline, whose records may be too old for one target. */
 struct expiry_check {
-    enum expiry_kind kind;
-    struct plan_item *item; /* gets the warning */
-    struct str group;
-    struct str reads;                /* a topic or a view */
-    const struct topic *stored;      /* has its records; NULL: not known yet */
-    const struct look_topic *used;   /* of `stored` */
-    struct str kept_in;              /* `stored`, or the pipeline's target */
-    int64_t retention_ms;            /* of that topic, after the plan */
-    const struct pipeline *pipeline; /* NULL: the reader is a queue */
+    struct plan_item *item;
+    const struct pipeline *pipeline;
+    struct str reads;              /* a topic or a view */
+    const struct topic *stored;    /* has its records */
+    const struct look_topic *used; /* of `stored` */
     int32_t target;
-    int32_t entry; /* of the queue, in the groups' lineup */
+    int64_t retention_ms; /* of the target, after the plan */
 };
 struct look_expiry {
     const struct plan_look *look;
@@ -244,20 +231,12 @@ struct look_expiry {
     struct arena *arena;
     struct expiry_check *checks; /* out from here on */
     size_t count;
-    struct plan_item *groups;    /* NULL: their lineup does not change */
-    const struct lineup *lineup; /* of the groups, after the plan */
-    struct principal caller;
 };
 /* plan_expiry.c: lists the checks that the items need. */
 void plan_expiry_list(struct look_expiry *expiry, struct plan_item *items,
                       size_t count);
 /* Call it after the trials, and with each check's `used`. */
 void plan_expiry_warn(struct look_expiry *expiry, struct arena *arena);
-/* plan_routers.c: the router's longest delay for the latest records; without
- * records, for an empty one. */
-int64_t plan_routers_find_delay(const struct look_expiry *expiry,
-                                const struct expiry_check *check,
-                                const struct settings_plugin *router);
 
 /* plan_slips.c: whether the plugin's text names a function, as "tm.emit". */
 bool plan_slips_uses(const struct settings_plugin *plugin,

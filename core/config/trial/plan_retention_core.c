@@ -73,47 +73,9 @@ static int64_t retention_ms_of(const struct topic_settings *settings)
 struct retention retention_after(const struct config_changes *changes,
                                  struct str name)
 {
-    const struct topic *topic = topics_find(changes->topics, name);
     struct topic_settings after = config_changes_apply(changes, name);
-    struct plan_item *own = map_find(&changes->by_topic, name);
-    struct retention kept = {.ms = retention_ms_of(&after),
-                             .has_append_times =
-                                 after.timestamp_type == TOPIC_LOG_APPEND_TIME};
 
-    if (topic != NULL && kept.ms < retention_ms_of(&topic->settings)) {
-        kept.shortened_by = own != NULL ? own : changes->defaults;
-    }
-    return kept;
-}
-
-static void retention_widen(struct retention_range *range,
-                            const struct config_changes *changes,
-                            struct str name)
-{
-    int64_t ms = retention_after(changes, name).ms;
-
-    range->shortest_ms = MIN(range->shortest_ms, ms);
-    range->longest_ms = MAX(range->longest_ms, ms);
-}
-
-struct retention_range retention_of_all(const struct config_changes *changes)
-{
-    struct retention_range range = {RETENTION_FOR_EVER, -1};
-    struct topic *topic;
-    struct str name;
-    void *item;
-
-    for (size_t at = 0; topics_next(changes->topics, &at, &topic);) {
-        if (!topic->is_lanes && !topic_is_view(topic) &&
-            !pipelines_find_owner(changes->topics->pipelines, topic->name)) {
-            retention_widen(&range, changes, topic->name);
-        }
-    }
-    for (size_t at = 0; map_next(&changes->by_topic, &at, &name, &item);) {
-        retention_widen(&range, changes, name);
-    }
-    if (range.longest_ms < 0) {
-        retention_widen(&range, changes, STR_LIT(""));
-    }
-    return range;
+    return (struct retention){.ms = retention_ms_of(&after),
+                              .has_append_times = after.timestamp_type ==
+                                                  TOPIC_LOG_APPEND_TIME};
 }

@@ -17,12 +17,6 @@ struct config_changes {
 struct retention {
     int64_t ms;
     bool has_append_times;
-    struct plan_item *shortened_by; /* NULL: the plan does not shorten it */
-};
-
-struct retention_range {
-    int64_t shortest_ms;
-    int64_t longest_ms;
 };
 
 struct config_changes config_changes_of(const struct topics *topics,
@@ -34,13 +28,5 @@ struct topic_settings config_changes_apply(const struct config_changes *changes,
 
 struct retention retention_after(const struct config_changes *changes,
                                  struct str name);
-/* Of all topics that could hold jobs; without any, of the defaults. */
-struct retention_range retention_of_all(const struct config_changes *changes);
-
-/* Whether a record of this age has at most a fifth of its time left. */
-static inline bool retention_is_near(int64_t retention_ms, int64_t age_ms)
-{
-    return age_ms >= retention_ms - retention_ms / 5;
-}
 
 #endif

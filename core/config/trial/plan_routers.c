@@ -21,7 +21,6 @@ struct routers_job {
     int32_t records;
     int32_t refused;
     int32_t failures;
-    int64_t delay_ms; /* the longest */
     bool may_quote;
     bool is_over;
 };
@@ -125,10 +124,6 @@ static bool routers_take(struct look_feed *feed,
         batch_header_parse(bytes.ptr, bytes.len, &header) == ERR_NONE) {
         batch.payload = plan_sample_payload(bytes);
         router_run(job->router.state, &batch, &arena);
-        if (batch.count > 0 && input->timestamp_ms >= 0) {
-            job->delay_ms = MAX(job->delay_ms,
-                                batch.results[0].at_ms - input->timestamp_ms);
-        }
         job->records++;
         job->refused += batch.tally.fates[CHAIN_KEEP] == 0;
         job->failures += batch.tally.failures;
@@ -167,8 +162,9 @@ static void routers_read(struct routers_job *job,
     plan_sample_end(&job->sample);
 }
 
-void plan_routers_note(struct plan_item *item, struct str text,
-                       struct arena *arena)
+/* Appends a remark to the item's line. */
+static void routers_note(struct plan_item *item, struct str text,
+                         struct arena *arena)
 {
     item->why = item->why.len == 0
                     ? text
@@ -183,11 +179,10 @@ static void routers_report(const struct routers_job *job,
     struct plan_item found = {0};
 
     if (queue->is_guess) {
-        plan_routers_note(item,
-                          arena_printf(arena,
-                                       "the topics of %s are not known yet",
-                                       spec->pattern.ptr),
-                          arena);
+        routers_note(item,
+                     arena_printf(arena, "the topics of %s are not known yet",
+                                  spec->pattern.ptr),
+                     arena);
     } else if (job->records > 0) {
         *ARRAY_PUSH_LEAN(arena, item->queues.trials,
                          item->queues.trials_count) =
@@ -196,11 +191,10 @@ static void routers_report(const struct routers_job *job,
                                  .records = job->records,
                                  .refused = job->refused};
     } else if (job->feed.why.text[0] != '\0') {
-        plan_routers_note(item,
-                          arena_printf(arena,
-                                       "the router of %s was not tried: %s",
-                                       spec->pattern.ptr, job->feed.why.text),
-                          arena);
+        routers_note(item,
+                     arena_printf(arena, "the router of %s was not tried: %s",
+                                  spec->pattern.ptr, job->feed.why.text),
+                     arena);
     }
     if (!queue->is_guess && job->failures > 0) {
         plan_warn(arena, &found,
@@ -214,9 +208,9 @@ static void routers_report(const struct routers_job *job,
         const char *text = found.warnings[i].ptr;
 
         if (queue->is_guess) {
-            plan_routers_note(
-                item, arena_printf(arena, "tried on all topics, %s", text),
-                arena);
+            routers_note(item,
+                         arena_printf(arena, "tried on all topics, %s", text),
+                         arena);
         } else {
             plan_warn(arena, item,
                       arena_printf(arena, "%s: %s", spec->pattern.ptr, text));
@@ -250,46 +244,4 @@ void plan_routers_try(const struct plan_look *look,
     }
     routers_report(&job, queue, item, arena);
     plan_sample_close(&job.router);
-}
-
-static void routers_take_empty(struct routers_job *job,
-                               const struct settings_plugin *router,
-                               const struct expiry_check *check)
-{
-    static const struct topic none;
-    static const struct look_topic unused = {.topic = &none};
-    struct record record = {0};
-
-    job->sample = plan_sample_begin(job->feed.look, &unused);
-    if (job->router.state != NULL ||
-        plan_sample_open(&job->sample, router, 0, &job->router)) {
-        job->sample.context.topic =
-            check->used == NULL ? STR_LIT("") : check->reads;
-        job->group = check->group;
-        (void)routers_take(
-            &job->feed,
-            &(struct processor_input){.record = &record,
-                                      .timestamp_ms = job->feed.look->now_ms});
-    }
-    plan_sample_end(&job->sample);
-}
-
-int64_t plan_routers_find_delay(const struct look_expiry *expiry,
-                                const struct expiry_check *check,
-                                const struct settings_plugin *router)
-{
-    struct routers_job job = routers_job_of(expiry->look, expiry->count);
-
-    if (check->used != NULL) {
-        struct look_queue_topic read = {
-            topics_find(&expiry->look->state.topics, check->reads),
-            check->group, check->used};
-
-        routers_read(&job, &expiry->caller, router, &read);
-    }
-    if (job.records == 0 && !job.is_over) {
-        routers_take_empty(&job, router, check);
-    }
-    plan_sample_close(&job.router);
-    return job.delay_ms;
 }

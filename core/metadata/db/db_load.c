@@ -792,6 +792,11 @@ static const struct db_table db_tables[] = {
      .each = db_load_loss_check,
      .since = STATE_SCHEMA_OF_LOSSES},
 
+    /* awaited_apply */
+    {.read = "select count(*) from awaited_apply",
+     .each = db_load_awaited_apply,
+     .since = QUEUE_DEFAULTS_LEVEL},
+
     /* queue_fence */
     {.read = "select log_index from queue_fence",
      .each = db_load_queue_fence,

@@ -25,6 +25,7 @@ enum {
     COLUMN_KEEP_ORDER,
     COLUMN_ACTIVE_PARTITIONS,
     COLUMN_LEGACY_FIELDS,
+    COLUMN_DECLARED_AT,
 };
 
 /* The texts are borrowed from the row. False: it is damaged. */
@@ -59,6 +60,9 @@ static bool db_read_attachment(const struct db_loader *loader,
                               ? STR_LIT("true")
                               : STR_NULL;
         out->active_partitions = db_text(row, COLUMN_ACTIVE_PARTITIONS);
+    }
+    if (loader->state->schema_version >= QUEUE_DEFAULTS_LEVEL) {
+        out->declared_at_ms = sqlite3_column_int64(row, COLUMN_DECLARED_AT);
     }
     if (str_is_null(out->plugin)) {
         return out->stage != ATTACHMENT_SERIALIZER;

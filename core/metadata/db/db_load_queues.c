@@ -3,6 +3,12 @@
 
 #include "metadata/model/stored_queue_core.h"
 
+enum err db_load_awaited_apply(struct db_loader *loader, sqlite3_stmt *row)
+{
+    loader->state->awaits_apply = sqlite3_column_int(row, 0) != 0;
+    return ERR_NONE;
+}
+
 enum err db_load_queue_fence(struct db_loader *loader, sqlite3_stmt *row)
 {
     loader->state->queue_fence = sqlite3_column_int64(row, 0);

@@ -122,6 +122,7 @@ enum err db_load_loss_check(struct db_loader *loader, sqlite3_stmt *row);
 
 /* db_load_queues.c */
 enum err db_load_queue(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_awaited_apply(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_queue_fence(struct db_loader *loader, sqlite3_stmt *row);
 
 /* db_load_registry.c */

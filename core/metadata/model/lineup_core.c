@@ -37,6 +37,9 @@ static uint64_t lineup_fingerprint(const struct lineup *lineup)
         if (a->stage == ATTACHMENT_ROUTER) {
             fingerprint_text(&h, a->queue);
         }
+        if (a->declared_at_ms != 0) {
+            fingerprint_int(&h, a->declared_at_ms);
+        }
     }
     for (int32_t i = 0; i < lineup->codecs_count; i++) {
         fingerprint_ids(&h, lineup->codecs[i].first_epochs,

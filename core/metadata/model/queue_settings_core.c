@@ -124,6 +124,7 @@ enum err queue_config_set(struct queue_settings *settings, struct str name,
     if (config->field == FIELD(letter_topic)) {
         settings->letter_topic = value.len == 0 ? STR_NULL : value;
         settings->has_dead_letters |= value.len > 0;
+        settings->asks_for_letters |= value.len > 0;
         return value.len == 0 || (!topic_name_check(value, NULL) &&
                                   !topic_name_is_reserved(value))
                    ? ERR_NONE
@@ -157,6 +158,9 @@ struct str queue_config_text(const struct queue_config *config,
     const void *field = (const char *)settings + config->field;
     int64_t ms = settings->start_ms;
 
+    if (config->field == FIELD(start_ms) && ms == QUEUE_START_DECLARED) {
+        return STR_LIT("declaration");
+    }
     if (config->field == FIELD(start_ms)) {
         return ms < 0 ? str_of(ms == QUEUE_START_LATEST ? "latest" : "earliest")
                       : arena_printf(arena, BY_DURATION "PT%.15gS",
@@ -188,6 +192,7 @@ static void queue_settings_take(struct queue_settings *out, struct str key,
         }
     } else if (str_eq(key, STR_LIT("dead_letter"))) {
         out->has_dead_letters = str_eq(text, STR_LIT("true"));
+        out->asks_for_letters = out->has_dead_letters;
     } else if (str_eq(key, STR_LIT("per_member")) && str_to_i64(text, &n)) {
         out->per_member = (int32_t)MIN(MAX(n, 0), QUEUE_WINDOW_MAX);
     } else if (str_eq(key, STR_LIT("lock")) && units_duration(text, &n)) {
@@ -205,11 +210,21 @@ static void queue_settings_take(struct queue_settings *out, struct str key,
     }
 }
 
+int64_t queue_entry_declared_ms(const struct attachment *entry)
+{
+    return entry->declared_at_ms != 0 ? entry->declared_at_ms
+                                      : entry->attached_at_ms;
+}
+
 struct queue_settings queue_settings_declared(const struct lineup *lineup,
+                                              int32_t level,
                                               struct str group_id)
 {
     int32_t place = lineup_find_group(lineup, ATTACHMENT_ROUTER, group_id);
+    bool keeps_work = level >= QUEUE_DEFAULTS_LEVEL;
     struct queue_settings out = {.start_ms = QUEUE_START_LATEST,
+                                 .reads_committed = keeps_work,
+                                 .has_dead_letters = keeps_work,
                                  .lock_ms = 30000,
                                  .deliveries = 5,
                                  .window = 100000,
@@ -222,6 +237,10 @@ struct queue_settings queue_settings_declared(const struct lineup *lineup,
         struct jsonscan_value key = {0};
         struct jsonscan_value value;
 
+        if (keeps_work && !str_eq(entry->pattern, STR_LIT("*"))) {
+            out.start_ms = QUEUE_START_DECLARED;
+            out.declared_at_ms = MAX(queue_entry_declared_ms(entry), 1);
+        }
         while (jsonscan_next(&scan, &key, &value)) {
             queue_settings_take(&out, key.text, value.text);
         }
@@ -232,9 +251,10 @@ struct queue_settings queue_settings_declared(const struct lineup *lineup,
 
 struct queue_settings queue_settings_of(const struct lineup *lineup,
                                         const struct sorted_list *configs,
-                                        struct str group_id)
+                                        int32_t level, struct str group_id)
 {
-    struct queue_settings out = queue_settings_declared(lineup, group_id);
+    struct queue_settings out =
+        queue_settings_declared(lineup, level, group_id);
     int32_t at = group_configs_seek(configs, group_id, STR_LIT(""));
     const struct group_config *config;
 

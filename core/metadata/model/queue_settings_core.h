@@ -22,11 +22,15 @@ enum {
     QUEUE_CONFIGS = 10,
     QUEUE_START_LATEST = -1,
     QUEUE_START_EARLIEST = -2,
+    QUEUE_START_DECLARED = -3, /* at declared_at_ms */
+    QUEUE_DEFAULTS_LEVEL = 12, /* below this feature level, Kafka's defaults */
 };
 
 /* The values in force. Pointers are borrowed as long as the image. */
 struct queue_settings {
     int64_t start_ms; /* so long ago, or QUEUE_START_* */
+    /* 0: no entry declares it. The entry "*" only gives defaults. */
+    int64_t declared_at_ms;
     int32_t lock_ms;
     int32_t deliveries;
     int32_t window;
@@ -34,9 +38,12 @@ struct queue_settings {
     int32_t session_timeout_ms;    /* 0: the coordinator's */
     int32_t heartbeat_interval_ms; /* likewise */
     bool is_pending; /* config.lua is not applied yet: the queue must wait */
+    /* As in struct state: no new rule may stop the queue yet. */
+    bool awaits_apply;
     bool reads_committed;
     bool may_renew;
     bool has_dead_letters;   /* in letter_topic, or else in TOPIC.dlq */
+    bool asks_for_letters;   /* it has them not only by default */
     bool copies_record;      /* into letter_topic */
     struct str letter_topic; /* errors.deadletterqueue.topic.name; or null */
     int64_t backoff_ms[QUEUE_BACKOFFS_MAX];
@@ -64,11 +71,16 @@ struct str queue_config_text(const struct queue_config *config,
                              const struct queue_settings *settings,
                              struct arena *arena);
 
-/* The settings without group configs. lineup: NULL gives the defaults. */
+/* The settings without group configs. lineup: NULL gives the defaults. level:
+ * the cluster's feature level. */
 struct queue_settings queue_settings_declared(const struct lineup *lineup,
+                                              int32_t level,
                                               struct str group_id);
 struct queue_settings queue_settings_of(const struct lineup *lineup,
                                         const struct sorted_list *configs,
-                                        struct str group_id);
+                                        int32_t level, struct str group_id);
+
+/* When the queue of this entry was first declared. */
+int64_t queue_entry_declared_ms(const struct attachment *entry);
 
 #endif

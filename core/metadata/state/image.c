@@ -84,9 +84,10 @@ void image_each_topic(const struct image *image,
 struct queue_settings image_queue_settings(const struct image *image,
                                            struct str group_id)
 {
-    struct queue_settings settings =
-        queue_settings_of(image->groups, &image->group_configs, group_id);
+    struct queue_settings settings = queue_settings_of(
+        image->groups, &image->group_configs, image->feature_level, group_id);
 
+    settings.awaits_apply = image->awaits_apply;
     settings.is_pending = lineup_index(image->groups) < image->queues_index;
     return settings;
 }
@@ -131,6 +132,7 @@ static void image_take_facts(struct image *image, const struct state *state)
 {
     image->index = state->index;
     image->feature_level = state->schema_version;
+    image->awaits_apply = state->awaits_apply;
     image->oldest_hold = backup_holds_oldest(&state->holds);
     memcpy(image->cluster_id, state->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, state->coordinators,
@@ -297,6 +299,7 @@ void images_apply(struct images *images, const struct state *state,
          result->type != COMMAND_NOTE_COPIES &&
          result->type != COMMAND_ALTER_DEFAULTS &&
          result->type != COMMAND_SET_LINEUP &&
+         result->type != COMMAND_NOTE_APPLY &&
          result->type != COMMAND_MIGRATE)) {
         return;
     }
@@ -333,6 +336,7 @@ static struct image *image_copy(const struct image *before)
     sorted_list_copy(&image->group_configs, &before->group_configs);
     image->index = before->index;
     image->feature_level = before->feature_level;
+    image->awaits_apply = before->awaits_apply;
     image->oldest_hold = before->oldest_hold;
     memcpy(image->cluster_id, before->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, before->coordinators,

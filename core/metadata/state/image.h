@@ -20,6 +20,7 @@ struct image {
     char cluster_id[CLUSTER_ID_BYTES + 1]; /* "" : not yet */
     int32_t controller_id; /* the broker that leads the quorum; -1: unknown */
     int32_t feature_level; /* the state's schema version; it never falls */
+    bool awaits_apply;     /* as in struct state */
     int64_t oldest_hold;   /* backup_holds_oldest() */
     const struct brokers *brokers; /* NULL: none yet */
     int64_t topics_count;          /* with views, and with lanes, ... */

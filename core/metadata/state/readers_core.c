@@ -29,8 +29,7 @@ static void readers_add_queues(const struct state *state,
         return;
     }
     reads_all =
-        queue_settings_of(state_assignors(state), &state->group_configs, id)
-            .start_ms == QUEUE_START_EARLIEST;
+        state_queue_settings(state, id).start_ms == QUEUE_START_EARLIEST;
     for (int32_t i = 0; i < group->count; i++) {
         struct uuid topic_id = group->topics[i].topic_id;
         const struct topic *topic = topics_find_id(&state->topics, topic_id);
@@ -123,9 +122,7 @@ struct topic_readers readers_list(const struct state *state,
 static bool readers_is_ordered(const struct state *state, struct str group_id)
 {
     return !groups_is_share(&state->groups, group_id) ||
-           queue_settings_of(state_assignors(state), &state->group_configs,
-                             group_id)
-                   .router != NULL;
+           state_queue_settings(state, group_id).router != NULL;
 }
 
 static void readers_add_consumer(const struct state *state,
@@ -205,6 +202,16 @@ int64_t readers_position(const struct state *state,
         return partition >= reader->first_unread ? start : INT64_MAX;
     }
     return stored_queue_unfinished(offset, start).first;
+}
+
+bool readers_is_awaited(const struct state *state, struct str group_id)
+{
+    if (state->schema_version < QUEUE_DEFAULTS_LEVEL || state->awaits_apply) {
+        return false;
+    }
+    return groups_is_share(&state->groups, group_id)
+               ? state_queue_settings(state, group_id).declared_at_ms != 0
+               : !str_is_null(pipeline_of_group(group_id));
 }
 
 bool readers_has_left(const struct state *state, struct str group_id,

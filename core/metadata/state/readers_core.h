@@ -38,6 +38,9 @@ struct topic_readers readers_of(struct topic_readers all,
 int64_t readers_position(const struct state *state,
                          const struct topic_reader *reader, int32_t partition,
                          int64_t start);
+/* Whether retention.ms waits for the group: it belongs to a pipeline or to a
+ * declared queue. */
+bool readers_is_awaited(const struct state *state, struct str group_id);
 /* Whether the group is that of a pipeline which was deleted, or which no longer
  * has this source. Its offsets stay, but nobody reads on. */
 bool readers_has_left(const struct state *state, struct str group_id,

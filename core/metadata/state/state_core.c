@@ -82,7 +82,8 @@ int64_t state_digest(const struct state *state)
                    backup_holds_digest(&state->holds);
 
     sum += state->checkpoints.digest + state->mirror_facts.digest +
-           state->alerts.digest + tier_store_digest(&state->tier);
+           state->alerts.digest + tier_store_digest(&state->tier) +
+           state->awaits_apply;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }
@@ -141,6 +142,9 @@ static enum err state_migrate(struct state_step *step,
     rows_i64(step->rows, c->at_ms);
     if (c->schema_version == STATE_SCHEMA_OF_AGREEMENTS) {
         state_settle_all_topics(step);
+    }
+    if (c->schema_version == QUEUE_DEFAULTS_LEVEL) {
+        state_await_apply(step);
     }
     /* A recovery at a lower level could skip only the producer ids. */
     if (c->schema_version == REGISTRY_LEVEL &&

@@ -81,6 +81,9 @@ struct state {
     int64_t queue_fence;            /* the least generation of a new queue */
     struct sorted_list losses;      /* see losses_core.h */
     struct sorted_list loss_checks; /* see state_losses_core.c */
+    /* From the upgrade to level 12 until the next `tidemark apply`, retention
+     * waits for no reader, and no new rule stops a queue. */
+    bool awaits_apply;
     struct groups groups;
     struct corrections corrections;
     struct transactions transactions;
@@ -197,8 +200,11 @@ static inline struct lineup *state_assignors(const struct state *state)
 /* Refuses settings of queues. Errors: ERR_UNSUPPORTED_VERSION. */
 MUST_USE enum err state_allows_queues(const struct state *state,
                                       struct why *why);
-/* The names of the topics whose NAME.dlq some queue needs. The caller frees the
- * map. It walks all groups, unless config.lua declares no queue. */
+/* The settings of a share group, which need not exist. */
+struct queue_settings state_queue_settings(const struct state *state,
+                                           struct str group_id);
+/* The names of the topics whose NAME.dlq some queue needs or uses. The caller
+ * frees the map. It walks all groups. */
 struct map state_find_queue_letters(const struct state *state);
 
 /* Refuses a command that would write to a mirror's copy, and a mirror's command

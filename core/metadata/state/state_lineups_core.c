@@ -4,6 +4,7 @@
 #include "metadata/model/mirror_core.h"
 
 #include "metadata/model/feature_core.h"
+#include "metadata/model/stored_queue_core.h"
 #include "metadata/state/state_checkpoints_core.h"
 
 /* codec: NULL for an item. */
@@ -28,6 +29,11 @@ static void state_place_row(struct state_step *step, struct str topic,
     if (a->stage == ATTACHMENT_ROUTER) {
         rows_add(rows, ROW_PLACE_QUEUE);
         rows_text(rows, a->queue);
+        rows_i64(rows, place);
+    }
+    if (a->declared_at_ms != 0) {
+        rows_add(rows, ROW_PLACE_DECLARED);
+        rows_i64(rows, a->declared_at_ms);
         rows_i64(rows, place);
     }
     state_note_legacy_fields(step, topic, place, a);
@@ -78,6 +84,19 @@ static enum err state_read_item(struct state_step *step,
                : attachment_read_words(&words, out, &step->result->why);
 }
 
+/* A changed entry keeps the time of its declaration. So does an entry for
+ * groups that a wider pattern has declared so far. */
+static void state_inherit_declaration(const struct state *state,
+                                      const struct lineup *before,
+                                      struct attachment *item)
+{
+    if (item->stage == ATTACHMENT_ROUTER) {
+        item->declared_at_ms = queue_settings_declared(
+                                   before, state->schema_version, item->pattern)
+                                   .declared_at_ms;
+    }
+}
+
 /* An unchanged item keeps its index, so its plugin is not loaded again. */
 static enum err state_read_items(struct state_step *step,
                                  const struct command_set_lineup *c,
@@ -104,6 +123,7 @@ static enum err state_read_items(struct state_step *step,
         if (err != ERR_NONE) {
             return err;
         }
+        state_inherit_declaration(step->state, before, &items[i]);
         codecs += (items[i].flags & ATTACHMENT_HAS_CODEC) != 0;
         for (int32_t j = 0; j < lineup_count(before); j++) {
             if (attachment_is_same(&items[i], &before->items[j])) {
@@ -494,19 +514,50 @@ enum err state_allows_queues(const struct state *state, struct why *why)
                            "queues need");
 }
 
+struct queue_settings state_queue_settings(const struct state *state,
+                                           struct str group_id)
+{
+    struct queue_settings settings =
+        queue_settings_of(state_assignors(state), &state->group_configs,
+                          state->schema_version, group_id);
+
+    settings.awaits_apply = state->awaits_apply;
+    return settings;
+}
+
+/* Unless its entry asks for letters, a queue creates or grows NAME.dlq only for
+ * a dead job. So most topics of share groups never get one. */
+static bool state_uses_letters(const struct state *state,
+                               const struct queue_settings *settings,
+                               const struct offsets_topic *read,
+                               const struct topic *source)
+{
+    struct arena arena = {0};
+    const struct topic *dlq = topics_find(
+        &state->topics, arena_printf(&arena, "%s.dlq", source->name.ptr));
+    bool uses =
+        settings->asks_for_letters ||
+        (dlq != NULL && dlq->partitions_count >= source->partitions_count);
+
+    arena_reset(&arena);
+    for (int32_t i = 0; !uses && i < read->count; i++) {
+        uses = stored_queue_count_dead(read->items[i].queue,
+                                       settings->deliveries) > 0;
+    }
+    return uses;
+}
+
 struct map state_find_queue_letters(const struct state *state)
 {
-    const struct lineup *lineup = state_assignors(state);
     const struct offsets_group *group;
     struct map names = {0};
 
-    for (size_t at = 0; lineup_has_queues(lineup) &&
-                        offsets_next(&state->offsets, &at, &group);) {
+    for (size_t at = 0; offsets_next(&state->offsets, &at, &group);) {
         struct str id = str_sub(group->group_id, group->group_id_bytes);
         struct queue_settings settings = {0};
 
         if (groups_is_share(&state->groups, id)) {
-            settings = queue_settings_of(lineup, &state->group_configs, id);
+            settings = state_queue_settings(state, id);
         }
         for (int32_t i = 0;
              settings.has_dead_letters && str_is_null(settings.letter_topic) &&
@@ -514,9 +565,12 @@ struct map state_find_queue_letters(const struct state *state)
              i++) {
             struct topic *topic =
                 topics_find_id(&state->topics, group->topics[i].topic_id);
+            const struct topic *source = topics_resolve(&state->topics, topic);
 
-            (void)map_put(&names, topics_resolve(&state->topics, topic)->name,
-                          topic);
+            if (state_uses_letters(state, &settings, &group->topics[i],
+                                   source)) {
+                (void)map_put(&names, source->name, topic);
+            }
         }
     }
     return names;

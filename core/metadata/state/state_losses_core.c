@@ -202,6 +202,26 @@ enum err state_accept_losses(struct state_step *step,
     return ERR_NONE;
 }
 
+void state_await_apply(struct state_step *step)
+{
+    struct state *state = step->state;
+
+    if (pipelines_count(state->topics.pipelines) > 0 ||
+        readers_list(state, &state->arena).count > 0) {
+        state->awaits_apply = true;
+        rows_add(step->rows, ROW_AWAITED_APPLY_PUT);
+    }
+}
+
+enum err state_note_apply(struct state_step *step,
+                          const struct command_note_apply *c)
+{
+    (void)c;
+    step->state->awaits_apply = false;
+    rows_add(step->rows, ROW_AWAITED_APPLY_DELETE);
+    return ERR_NONE;
+}
+
 void state_losses_follow_queue(struct state_step *step,
                                const struct offset_place *place, int64_t at_ms,
                                const struct command_change_queues_queue *c)

@@ -154,6 +154,10 @@ void state_fence_queues(struct state_step *step, struct str group_id);
 /* state_losses_core.c */
 enum err state_note_losses(struct state_step *step,
                            const struct command_note_losses *c);
+/* Sets state->awaits_apply, if the cluster has a queue or a pipeline. */
+void state_await_apply(struct state_step *step);
+enum err state_note_apply(struct state_step *step,
+                          const struct command_note_apply *c);
 enum err state_accept_losses(struct state_step *step,
                              const struct command_accept_losses *c);
 /* Call these before the offset changes: by a queue's leader, by the commit of a

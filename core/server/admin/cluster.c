@@ -183,6 +183,19 @@ static void cluster_accept_lost_work(struct admin_call *call)
     cluster_propose(c);
 }
 
+static void cluster_note_apply(struct admin_call *call)
+{
+    struct cluster_change *c;
+
+    if (!controller_state(call->options->controller)->awaits_apply) {
+        admin_done(call);
+        return;
+    }
+    c = cluster_begin(call, COMMAND_NOTE_APPLY);
+    c->change.command.note_apply.at_ms = env_wall_ms(loop_env(loop_current()));
+    cluster_propose(c);
+}
+
 /* The objects of a command, so that it stays small. */
 enum { CLUSTER_LOST_OBJECTS_MAX = 1000 };
 
@@ -452,6 +465,10 @@ const struct admin_verb admin_cluster_verbs[] = {
      "Accepts the rows of the table `losses` for \"topic\" and \"partition\", "
      "below \"end_offset\".",
      cluster_accept_lost_work, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"cluster.note_apply",
+     "Notes the first `tidemark apply` after an upgrade. From then on, "
+     "retention.ms waits for queues and pipelines.",
+     cluster_note_apply, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.accept_lost_objects",
      "Lets readers skip the unreadable blocks in the first 1,000 objects of "
      "\"topic\" and \"partition\" from \"first_offset\" to \"last_offset\".",

@@ -133,8 +133,8 @@ static struct api_setting configs_in_force(const struct api *api,
         setting.value = setting.initial = own->with_acls;
     }
     if (own->of_queues != NULL) {
-        struct queue_settings all =
-            queue_settings_declared(image->groups, STR_LIT(""));
+        struct queue_settings all = queue_settings_declared(
+            image->groups, image->feature_level, STR_LIT(""));
 
         setting.value = queue_config_text(own->of_queues, &all, arena).ptr;
         setting.given =
@@ -256,8 +256,9 @@ static void configs_show_queue(const struct api *api, struct str group_id,
 {
     const struct image *image = controller_image(api->options.controller);
     struct queue_settings declared =
-        queue_settings_declared(image->groups, group_id);
-    struct queue_settings initial = queue_settings_declared(NULL, group_id);
+        queue_settings_declared(image->groups, image->feature_level, group_id);
+    struct queue_settings initial =
+        queue_settings_declared(NULL, image->feature_level, group_id);
     struct api_setting setting = {
         .name = config->name,
         .value = queue_config_text(config, &declared, arena).ptr,

@@ -219,7 +219,8 @@ static void shown_add_aliases(struct shown_list *list,
 /* In Kafka, the numbers of a queue have their defaults in broker configs. */
 static void shown_add_queues(struct shown_list *list)
 {
-    struct queue_settings initial = queue_settings_declared(NULL, STR_LIT(""));
+    struct queue_settings initial =
+        queue_settings_declared(NULL, QUEUE_DEFAULTS_LEVEL, STR_LIT(""));
 
     for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
         const struct queue_config *config = &queue_configs[i];

@@ -65,7 +65,7 @@ enum problem_kind {
     PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
     PROBLEM_QUEUE,       /* a queue cannot deliver some of its records */
     PROBLEM_LOST_WORK,   /* the table `losses` has rows that are not accepted */
-    PROBLEM_RETENTION,   /* it will soon delete unfinished work */
+    PROBLEM_RETENTION,   /* it waits for unfinished work, or may delete it */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */

@@ -1,11 +1,10 @@
 /* problems_losses.c - unfinished work of queues and pipelines that is deleted,
- * or soon will be. */
+ * or soon will be, or for which retention waits. */
 #include "server/health/problems.h"
 
-#include "base/units.h"
+#include "base/shell_word.h"
 #include "metadata/model/losses_core.h"
 #include "metadata/state/readers_core.h"
-#include "server/queue/queue_survey.h"
 #include "storage/log/log_expiry.h"
 
 enum { RETENTION_PARTS = 5 }; /* the warning comes when one of them is left */
@@ -70,80 +69,41 @@ void problems_find_lost_work(struct problems *problems)
     }
 }
 
-/* limit: negative if there is none. */
-static bool problems_is_near(int64_t value, int64_t limit)
+/* Whether retention.bytes will soon delete the record at this offset. */
+static bool problems_is_near_size(const struct topic_settings *settings,
+                                  struct replica *replica, int64_t offset)
 {
-    return limit >= 0 && value > 0 && value >= limit - limit / RETENTION_PARTS;
-}
+    int64_t limit = settings->retention_bytes;
+    int64_t end = replica_last_stable_offset(replica);
+    int64_t bytes;
 
-/* The time until retention deletes the reader's oldest unfinished record.
- * -1: retention.bytes is near. INT64_MAX: there is no reason to warn. */
-static int64_t problems_time_left(const struct problems_options *options,
-                                  const struct topic_reader *reader,
-                                  int32_t partition)
-{
-    const struct topic_settings *settings = &reader->source->settings;
-    struct replica *replica =
-        replicas_find(options->replicas, reader->source->id, partition);
-    int64_t now_ms = env_expiry_now(loop_env(loop_current()));
-    struct log_expiry expiry;
-    int64_t offset;
-    bool is_old;
-
-    if (replica == NULL || !replica_leads(replica) ||
+    if (limit < 0 || offset >= end ||
         (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) == 0) {
-        return INT64_MAX;
+        return false;
     }
-    offset = readers_position(controller_state(options->controller), reader,
-                              partition, replica_start_offset(replica));
-    if (offset >= replica_last_stable_offset(replica)) {
-        return INT64_MAX;
-    }
-    expiry = log_expiry_of(replica_log(replica), offset, now_ms);
-    is_old =
-        problems_is_near(now_ms - expiry.newest_ms, settings->retention_ms);
-    if ((!is_old &&
-         !problems_is_near(expiry.later_bytes, settings->retention_bytes)) ||
-        offset >=
-            replica_records_end(replica, replica_last_stable_offset(replica))) {
-        return INT64_MAX;
-    }
-    return is_old ? MAX(settings->retention_ms - (now_ms - expiry.newest_ms), 0)
-                  : -1;
+    bytes = log_expiry_later_bytes(replica_log(replica), offset);
+    return bytes > 0 && bytes >= limit - limit / RETENTION_PARTS &&
+           offset < replica_records_end(replica, end);
 }
 
-/* Reports the most urgent of the partitions that this broker leads. */
-static void problems_check_reader(struct problems *problems,
-                                  const struct topic_reader *reader)
+static void problems_add_size(struct problems *problems,
+                              const struct topic_reader *reader,
+                              int32_t partition)
 {
     struct arena *arena = problems->arena;
     struct problem problem = {.kind = PROBLEM_RETENTION,
-                              .topic = reader->place.topic_name};
-    int64_t left_ms = INT64_MAX;
+                              .cause = "size",
+                              .topic = reader->place.topic_name,
+                              .partition = partition};
 
-    for (int32_t i = 0; i < reader->source->partitions_count; i++) {
-        int64_t ms = problems_time_left(problems->options, reader, i);
-
-        problem.partition = ms < left_ms ? i : problem.partition;
-        left_ms = MIN(left_ms, ms);
-    }
-    if (left_ms == INT64_MAX) {
-        return;
-    }
-    problem.cause = left_ms < 0 ? "size" : "time";
     problem.text = arena_printf(
         arena,
         "%s has unfinished records in \"%s-%d\", and retention will delete "
-        "them %s%s",
+        "them soon: they fill four fifths of retention.bytes",
         readers_name(arena, reader->place.group_id), problem.topic.ptr,
-        problem.partition,
-        left_ms < 0    ? "soon: they fill four fifths of retention.bytes"
-        : left_ms == 0 ? "at its next check"
-                       : "in ",
-        left_ms > 0 ? units_duration_about(arena, left_ms) : "");
+        partition);
     problem.remedy = arena_printf(
-        arena, "raise %s of topic \"%s\", or %s",
-        left_ms < 0 ? "retention.bytes" : "retention.ms",
+        arena, "raise retention.bytes of topic \"%s\", or %s",
         reader->source->name.ptr,
         str_is_null(pipeline_of_group(reader->place.group_id))
             ? "start more workers; delete the group if nobody needs it"
@@ -152,27 +112,74 @@ static void problems_check_reader(struct problems *problems,
     problems_add(problems, &problem);
 }
 
-/* The text names no partition, so the queues of a topic share a line. */
-static void problems_add_late_job(struct problems *problems,
-                                  const struct queue_report *queue)
+static void problems_add_wait(struct problems *problems,
+                              const struct topic_reader *reader,
+                              int32_t partition, bool holds_producers)
 {
     struct arena *arena = problems->arena;
+    struct str group_id = reader->place.group_id;
     struct problem problem = {.kind = PROBLEM_RETENTION,
-                              .cause = "due",
-                              .topic = queue->topic,
-                              .partition = queue->partition};
+                              .cause = holds_producers ? "full" : "waits",
+                              .topic = reader->source->name,
+                              .partition = partition};
 
-    problem.text =
-        arena_printf(arena,
-                     "%s has jobs in topic \"%s\" that retention "
-                     "will delete before they are due",
-                     readers_name(arena, queue->group_id), queue->topic.ptr);
-    problem.remedy = arena_printf(
+    problem.text = arena_printf(
         arena,
-        "raise the topic's retention.ms above the longest delay, or shorten "
-        "the delay or back-off; one job needs about %s",
-        units_duration_about(arena, queue->needed_retention_ms));
+        "retention of \"%s-%d\" waits for %s, which has not finished "
+        "expired records%s",
+        problem.topic.ptr, partition, readers_name(arena, group_id),
+        holds_producers ? "; producers wait too, because a disk is nearly full"
+                        : "");
+    problem.remedy =
+        str_is_null(pipeline_of_group(group_id))
+            ? arena_printf(arena,
+                           "let its workers finish them; if nobody needs the "
+                           "queue, run `tidemark group delete %s`",
+                           shell_word(arena, group_id, "GROUP").ptr)
+            : STR_LIT("let the pipeline catch up; if nobody needs it, give it "
+                      "state = \"absent\" and run `tidemark apply "
+                      "--allow-delete`");
     problems_add(problems, &problem);
+}
+
+/* Reports each cause once, for a partition that this broker leads. */
+static void problems_check_reader(struct problems *problems,
+                                  const struct topic_reader *reader)
+{
+    const struct problems_options *options = problems->options;
+    const struct state *state = controller_state(options->controller);
+    const struct topic *source = reader->source;
+    bool is_awaited = readers_is_awaited(state, reader->place.group_id);
+    bool holds_producers = false;
+    int32_t held = -1;
+    int32_t large = -1;
+
+    for (int32_t i = 0; i < source->partitions_count; i++) {
+        struct replica *replica =
+            replicas_find(options->replicas, source->id, i);
+        int64_t offset;
+
+        if (replica == NULL || !replica_leads(replica)) {
+            continue;
+        }
+        offset =
+            readers_position(state, reader, i, replica_start_offset(replica));
+        if (is_awaited && offset < replica_held_end(replica) &&
+            (held < 0 || replica_holds_producers(replica))) {
+            holds_producers = replica_holds_producers(replica);
+            held = i;
+        }
+        if (large < 0 &&
+            problems_is_near_size(&source->settings, replica, offset)) {
+            large = i;
+        }
+    }
+    if (held >= 0) {
+        problems_add_wait(problems, reader, held, holds_producers);
+    }
+    if (large >= 0) {
+        problems_add_size(problems, reader, large);
+    }
 }
 
 void problems_find_expiring_work(struct problems *problems)
@@ -180,12 +187,6 @@ void problems_find_expiring_work(struct problems *problems)
     struct topic_readers all = readers_list(
         controller_state(problems->options->controller), problems->arena);
 
-    for (const struct queue_report *at = problems->options->queues; at != NULL;
-         at = at->next) {
-        if (at->needed_retention_ms > 0) {
-            problems_add_late_job(problems, at);
-        }
-    }
     for (int32_t i = 0; i < all.count; i++) {
         problems_check_reader(problems, &all.items[i]);
     }

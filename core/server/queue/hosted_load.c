@@ -9,10 +9,14 @@
 enum { LOAD_PAUSE_MS = 50 };
 enum { LOAD_STORE_PAUSE_MS = 500 };
 
+/* An apply creates its topics at most so long before it declares its queues. */
+enum { LOAD_SAME_APPLY_MS = 60000 };
+
 struct start_search {
     struct log_time_job job;
     struct hosted_queue *queue;
-    int64_t end; /* of the readable log */
+    int64_t end;     /* of the readable log */
+    int64_t then_ms; /* see hosted_load_declared(); 0: this search decides */
 };
 
 /* stored: NULL if the load has failed. */
@@ -39,59 +43,96 @@ static void hosted_load_end(struct hosted_queue *queue,
     hosted_queue_touch(queue);
 }
 
-static struct queue_change hosted_load_empty(struct log *log, int64_t next)
+static void hosted_load_at(struct hosted_queue *queue, struct log *log,
+                           int64_t next)
 {
-    return (struct queue_change){.next = next,
-                                 .next_epoch = log_epoch_of(log, next - 1)};
+    struct queue_change stored = {.next = next,
+                                  .next_epoch = log_epoch_of(log, next - 1)};
+
+    hosted_load_end(queue, &stored);
 }
 
 static void hosted_load_searched(struct log_time_job *job)
 {
     struct start_search *search = container_of(job, struct start_search, job);
     struct hosted_queue *queue = search->queue;
-    struct queue_change stored =
-        hosted_load_empty(job->log, job->err || job->found.offset < 0
-                                        ? search->end
-                                        : MIN(search->end, job->found.offset));
+    int64_t start = log_start_offset(job->log);
+    int64_t next = job->found.offset < 0 ? search->end
+                                         : MIN(search->end, job->found.offset);
 
-    /* The next search keeps this time, or the wait would skip records. */
-    if (job->err && log_start_offset(job->log) < log_local_start(job->log)) {
-        queue->store_since_ms = env_now_ms(queue->group->loop->env);
-        queue->search_ms = job->timestamp_ms;
+    if (job->err) {
+        /* The next search keeps this time, or the wait would skip records. */
+        if (start < log_local_start(job->log)) {
+            queue->store_since_ms = env_now_ms(queue->group->loop->env);
+            queue->search_ms = job->timestamp_ms;
+        }
+        hosted_load_end(queue, NULL);
+    } else if (search->then_ms != 0 && next <= start) {
+        *job = (struct log_time_job){.log = job->log,
+                                     .timestamp_ms = search->then_ms,
+                                     .done = hosted_load_searched};
+        search->then_ms = 0;
+        log_time_job_submit(job);
+        return;
+    } else {
+        hosted_load_at(queue, job->log, search->then_ms != 0 ? start : next);
     }
-    hosted_load_end(queue, job->err ? NULL : &stored);
     mem_free(search);
+}
+
+static void hosted_load_search(struct hosted_queue *queue,
+                               const struct queue_source *source, int64_t at_ms,
+                               int64_t then_ms)
+{
+    struct start_search *search = MEM_NEW(struct start_search);
+
+    *search = (struct start_search){
+        .job = {.log = replica_log(source->replica),
+                .timestamp_ms = at_ms,
+                .done = hosted_load_searched},
+        .queue = queue,
+        .end = queue_source_end(source, &queue->group->settings),
+        .then_ms = then_ms};
+    log_time_job_submit(&search->job);
+}
+
+/* Timestamps tell when records came, unless the first one is older than its
+ * topic. Then a topic that came with the declaration is read as a whole. */
+static void hosted_load_declared(struct hosted_queue *queue,
+                                 const struct queue_source *source)
+{
+    int64_t declared_ms = queue->group->settings.declared_at_ms;
+    int64_t created_ms = source->topic->created_at_ms;
+
+    if (created_ms >= declared_ms) {
+        hosted_load_at(queue, replica_log(source->replica),
+                       replica_start_offset(source->replica));
+    } else if (created_ms >= declared_ms - LOAD_SAME_APPLY_MS) {
+        hosted_load_search(queue, source, created_ms, declared_ms);
+    } else {
+        hosted_load_search(queue, source, declared_ms, 0);
+    }
 }
 
 static void hosted_load_new(struct hosted_queue *queue,
                             const struct queue_source *source, int64_t start_ms)
 {
-    struct env *env = queue->group->loop->env;
     struct log *log = replica_log(source->replica);
-    int64_t end = queue_source_end(source, &queue->group->settings);
-    struct start_search *search;
 
-    if (start_ms < 0) {
-        struct queue_change stored =
-            hosted_load_empty(log, start_ms == QUEUE_START_LATEST
-                                       ? end
-                                       : replica_start_offset(source->replica));
+    if (start_ms == QUEUE_START_DECLARED) {
+        hosted_load_declared(queue, source);
+    } else if (start_ms == QUEUE_START_EARLIEST) {
+        hosted_load_at(queue, log, replica_start_offset(source->replica));
+    } else if (start_ms == QUEUE_START_LATEST) {
+        hosted_load_at(queue, log,
+                       queue_source_end(source, &queue->group->settings));
+    } else {
+        int64_t at_ms = MAX(env_wall_ms(queue->group->loop->env) - start_ms, 0);
 
-        hosted_load_end(queue, &stored);
-        return;
+        hosted_load_search(
+            queue, source,
+            queue->search_ms != 0 ? MIN(at_ms, queue->search_ms) : at_ms, 0);
     }
-    search = MEM_NEW(struct start_search);
-    *search = (struct start_search){
-        .job = {.log = log,
-                .timestamp_ms = MAX(env_wall_ms(env) - start_ms, 0),
-                .done = hosted_load_searched},
-        .queue = queue,
-        .end = end};
-    if (queue->search_ms != 0) {
-        search->job.timestamp_ms =
-            MIN(search->job.timestamp_ms, queue->search_ms);
-    }
-    log_time_job_submit(&search->job);
 }
 
 /* If the log has lost its tail, new records may have taken those offsets. This

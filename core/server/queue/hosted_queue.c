@@ -9,6 +9,7 @@ enum {
     LETTERS_LOADING_MS = 50,
     LETTERS_FIRST_WARNING = 4, /* failures; a new target takes a moment */
     LETTERS_NEXT_WARNING = 120,
+    LETTERS_PATIENCE = 20, /* failures; see hosted_queue_settings() */
     FENCED_PAUSE_MS = 20,
 };
 
@@ -152,17 +153,32 @@ void hosted_queue_unload(struct hosted_queue *queue, enum err err)
     }
 }
 
+/* An upgrade alone must not stop a queue that cannot write to TOPIC.dlq. Until
+ * the first apply, such a queue drops dead records as it did before. */
+static struct queue_settings
+hosted_queue_settings(const struct hosted_queue *queue)
+{
+    struct queue_settings settings = queue->group->settings;
+
+    if (settings.awaits_apply && !settings.asks_for_letters &&
+        queue->letters_failures >= LETTERS_PATIENCE) {
+        settings.has_dead_letters = false;
+    }
+    return settings;
+}
+
 static void hosted_queue_configure(struct hosted_queue *queue,
                                    const struct queue_source *source)
 {
     struct share_group *group = queue->group;
     uint64_t plugins = queue_source_plugins(source, &group->settings);
+    struct queue_settings settings = hosted_queue_settings(queue);
 
     /* Reads that are under way still use the old masks and router. */
     if (plugins != queue->plugins) {
         hosted_queue_forget_reads(queue);
     }
-    queue_configure(queue->core, &group->settings, plugins != queue->plugins,
+    queue_configure(queue->core, &settings, plugins != queue->plugins,
                     queues_time(group->loop));
     queue->plugins = plugins;
     queue->image_index = group->image->index;
@@ -250,6 +266,10 @@ static void hosted_queue_letters_done(struct queue_letters *attempt)
     arena_reset(&attempt->arena);
     mem_free(queue->letters);
     queue->letters = NULL;
+    if (queue->letters_failures >= LETTERS_PATIENCE) {
+        queue->image_index = 0; /* the refresh takes the settings anew */
+        (void)!hosted_queue_refresh(queue, &source);
+    }
     hosted_queue_touch(queue);
 }
 

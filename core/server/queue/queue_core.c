@@ -206,28 +206,6 @@ void queue_trim(struct queue *queue, int64_t log_start)
     }
 }
 
-bool queue_next_delay(const struct queue *queue, int64_t after_ms,
-                      int64_t *from, struct queue_delay *out)
-{
-    for (const struct span *span = span_find(queue, *from); span != NULL;
-         span = span_next(span)) {
-        if (span->stage == SPAN_EARLY) {
-            out->due_ms = span->at_ms;
-        } else if (span->stage == SPAN_BACKING_OFF) {
-            out->due_ms =
-                span->timer.key - queue->time.now_ms + queue->time.wall_ms;
-        } else {
-            continue;
-        }
-        if (out->due_ms > after_ms) {
-            out->offset = MAX(span->range.first, *from);
-            *from = span->range.last + 1;
-            return true;
-        }
-    }
-    return false;
-}
-
 int64_t queue_next(const struct queue *queue)
 {
     return queue->next;

@@ -83,17 +83,6 @@ int64_t queue_wait_ms(const struct queue *queue, struct queue_time time);
  * one can still be acknowledged. Cheap if there are none. */
 void queue_trim(struct queue *queue, int64_t log_start);
 
-/* The first offset and the wall-clock time of a delayed range. */
-struct queue_delay {
-    int64_t offset;
-    int64_t due_ms;
-};
-
-/* Finds the first range at or above the offset *from whose delay ends after
- * after_ms, and moves *from behind it. */
-bool queue_next_delay(const struct queue *queue, int64_t after_ms,
-                      int64_t *from, struct queue_delay *out);
-
 /* --- scans --- */
 
 int64_t queue_next(const struct queue *queue);

@@ -13,6 +13,7 @@
 #include "plugin/lua/watchdog.h"
 #include "plugin/render/render_view.h"
 #include "plugin/route/route.h"
+#include "server/queue/queue_order_core.h"
 #include "storage/log/log_headers.h"
 #include "storage/log/log_job.h"
 
@@ -23,6 +24,8 @@ enum {
     READ_CPU_NS = 20000000,
     READ_VIEW_OFFSETS_MIN = 1024, /* a view may hide most new records */
 };
+
+const char queue_placement_wait[] = "a partitioner that fits its router";
 
 struct read_piece {
     int64_t offset; /* it has all batches from this offset to its end */
@@ -595,6 +598,13 @@ bool queue_read_start(struct queue_read *read)
     read->store_offset = -1;
     read->err = queue_source_find(read->options, read->place, &source);
     if (read->err) {
+        return true;
+    }
+    if (is_new && !read->settings->awaits_apply &&
+        controller_image(read->options->controller)->feature_level >=
+            QUEUE_DEFAULTS_LEVEL &&
+        !queue_order_holds(router, source.topic)) {
+        read->waits_for = queue_placement_wait;
         return true;
     }
     run = read_begin(read, &source);

@@ -11,6 +11,9 @@
 
 #define QUEUE_STORE_WAIT "the store of tiered storage"
 
+/* A `waits_for`: see queue_order_holds(). */
+extern const char queue_placement_wait[];
+
 /* The parts of the broker that queues use. */
 struct queue_options {
     struct loops *loops;

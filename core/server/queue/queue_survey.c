@@ -4,10 +4,8 @@
 #include "base/array.h"
 #include "base/escape.h"
 #include "server/queue/queues_private.h"
-#include "storage/log/log_expiry.h"
 
 enum { SURVEY_PORTION = 500 }; /* queues and rows */
-enum { SURVEY_DELAYS = 1000 }; /* of one queue, that are looked up in its log */
 
 const char *const queue_states[QUEUE_STATE_COUNT] = {
     "ready", "held", "delayed", "blocked", "failed", "dead"};
@@ -26,7 +24,13 @@ static void survey_diagnose(const struct hosted_queue *queue,
     bool is_limited = is_starved && out->stats.open >= QUEUES_OPEN_MIN &&
                       out->stats.next < queue->end;
 
-    if (queue->waits_for != NULL) {
+    if (queue->waits_for == queue_placement_wait) {
+        out->problem = "the queue waits, because its router orders jobs by a "
+                       "field or header that does not choose their partition";
+        out->remedy = "give the topic the partitioner \"by-field\" with that "
+                      "field, or let producers use it as the record's key and "
+                      "set router = \"by-key\"; then run `tidemark apply`";
+    } else if (queue->waits_for != NULL) {
         out->problem =
             arena_printf(arena, "the queue waits for %s", queue->waits_for).ptr;
         out->remedy = queue->store_since_ms != 0
@@ -71,37 +75,6 @@ static void survey_diagnose(const struct hosted_queue *queue,
             "find the largest queues in the SQL table queue_positions; finish "
             "their records, or reset their groups";
     }
-}
-
-/* The retention that a job needs which is due after its record expires; 0: no
- * such job was found. */
-static int64_t survey_find_late_job(const struct hosted_queue *queue,
-                                    const struct queue_source *source,
-                                    const struct queue_stats *stats)
-{
-    const struct topic_settings *settings = &source->topic->settings;
-    int64_t now_ms = queues_time(queue->group->loop).wall_ms;
-    int64_t needed_ms = settings->retention_ms;
-    int64_t safe_ms = 0; /* needed_ms keeps all later records until then */
-    struct queue_delay delay;
-    struct log *log;
-    int64_t from;
-
-    if (stats->states[QUEUE_DELAYED] == 0 || settings->retention_ms < 0 ||
-        (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) == 0) {
-        return 0;
-    }
-    log = replica_log(source->replica);
-    from = log_start_offset(log);
-    for (int i = 0; i < SURVEY_DELAYS &&
-                    queue_next_delay(queue->core, safe_ms, &from, &delay);
-         i++) {
-        int64_t newest_ms = log_expiry_of(log, delay.offset, now_ms).newest_ms;
-
-        needed_ms = MAX(needed_ms, delay.due_ms - newest_ms);
-        safe_ms = newest_ms + MIN(needed_ms, INT64_MAX - newest_ms);
-    }
-    return needed_ms > settings->retention_ms ? needed_ms : 0;
 }
 
 /* Returns the offset at which the next portion begins; 0: all are copied. */
@@ -152,8 +125,6 @@ static bool survey_report(struct queue_survey *survey,
     for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
         survey->states[i] += report->stats.states[i];
     }
-    report->needed_retention_ms =
-        survey_find_late_job(queue, &source, &report->stats);
     survey_diagnose(queue, survey->arena, report);
     report->next = survey->first;
     survey->first = report;

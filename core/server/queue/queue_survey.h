@@ -17,8 +17,7 @@ struct queue_report {
     int32_t workers;     /* the members that fetch from it */
     const char *problem; /* the worst; NULL: none */
     const char *remedy;
-    int64_t needed_retention_ms; /* of a job that expires too early; 0: none */
-    struct queue_row *rows;      /* a later report may have more of them */
+    struct queue_row *rows; /* a later report may have more of them */
     int32_t rows_count;
     struct queue_report *next;
 };

@@ -424,7 +424,8 @@ static uint32_t log_note_expired(struct log *log, uint32_t count,
 }
 
 /* How many of the count oldest segments log_expiry_limit() lets go. If none, it
- * notes their end, and closes the active one so that this end stays. */
+ * notes their end, and closes the active one so that this end stays. A long
+ * hold does not, or a trickle of old records would fill a segment each. */
 static uint32_t log_count_allowed(struct log *log, uint32_t count,
                                   int64_t *next_ms)
 {
@@ -438,7 +439,7 @@ static uint32_t log_count_allowed(struct log *log, uint32_t count,
     }
     if (allowed == 0 && count > 0) {
         log->expiry.wanted = log_segment_end(log, count - 1);
-        if (count == log->segment_count) {
+        if (count == log->segment_count && !log->expiry.is_held) {
             (void)!log_roll(log, &why); /* the deletion tries again */
         }
     }
@@ -485,6 +486,10 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     }
     count = retain_count(list, log->segment_count, &limits, wall_ms, next_ms);
     count += log_is_all_deleted(log, count, &limits);
+    if (retain) {
+        log->expiry.excess_end =
+            retain_excess_end(list, log->segment_count, limits);
+    }
     mem_free(list);
     if (retain && *next_ms <= RETAIN_UNSAFE_MS &&
         log_flushed_end(log) < log->end_offset) {

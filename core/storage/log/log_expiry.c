@@ -8,7 +8,7 @@ enum { EXPIRY_BATCHES_MAX = 100000 }; /* in the search for a marker */
 
 struct expiry_sum {
     int64_t offset;
-    struct log_expiry expiry;
+    int64_t bytes;
 };
 
 static void log_expiry_add(void *arg, const struct log_object *object)
@@ -16,40 +16,28 @@ static void log_expiry_add(void *arg, const struct log_object *object)
     struct expiry_sum *sum = arg;
 
     if (object->first_offset > sum->offset) {
-        sum->expiry.later_bytes += object->bytes;
-    } else {
-        sum->expiry.newest_ms =
-            MAX(sum->expiry.newest_ms, object->newest_at_ms);
+        sum->bytes += object->bytes;
     }
 }
 
-struct log_expiry log_expiry_of(struct log *log, int64_t offset,
-                                int64_t wall_ms)
+int64_t log_expiry_later_bytes(struct log *log, int64_t offset)
 {
     const struct view_list *list = view_list(&log->view);
-    struct expiry_sum sum = {offset, {.newest_ms = list == NULL ? wall_ms : 0}};
+    struct expiry_sum sum = {.offset = offset};
     int64_t tiered_end = log_history_start(log) < 0 ? -1 : log_tiered_end(log);
     uint32_t own = list == NULL ? 0 : view_list_floor(list, offset);
 
     log_each_object(log, 0, tiered_end, log_expiry_add, &sum);
     for (uint32_t i = 0; list != NULL && i < list->count; i++) {
-        struct segment *segment = list->segments[i];
+        bool is_stored =
+            i + 1 < list->count && list->segments[i + 1]->base <= tiered_end;
 
-        if (i + 1 < list->count && list->segments[i + 1]->base <= tiered_end) {
-            continue;
-        }
-        if (i > own || offset < tiered_end) {
-            sum.expiry.later_bytes +=
-                (int64_t)log_untiered_bytes(log, segment, tiered_end);
-        } else {
-            /* Only one segment without timestamps costs a system call. */
-            int64_t ms = i == own ? log_segment_time(log, segment, wall_ms)
-                                  : atomic_load(&segment->max_timestamp);
-
-            sum.expiry.newest_ms = MAX(sum.expiry.newest_ms, ms);
+        if (!is_stored && (i > own || offset < tiered_end)) {
+            sum.bytes +=
+                (int64_t)log_untiered_bytes(log, list->segments[i], tiered_end);
         }
     }
-    return sum.expiry;
+    return sum.bytes;
 }
 
 /* The time of the segment's first marker from this offset on; -1: none. */
@@ -130,8 +118,14 @@ void log_expiry_find_old(struct log *log, struct log_old_search *search)
     view_list_unref(list);
 }
 
-void log_expiry_limit(struct log *log, int64_t offset)
+int64_t log_expiry_excess_end(const struct log *log)
 {
+    return log->expiry.excess_end;
+}
+
+void log_expiry_limit(struct log *log, int64_t offset, bool is_held)
+{
+    log->expiry.is_held = is_held;
     log->expiry.is_limited = true;
     log->expiry.limit = offset;
     log->expiry.wanted = 0;

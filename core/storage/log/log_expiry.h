@@ -5,16 +5,9 @@
 
 #include "storage/log/log.h"
 
-/* Retention deletes whole segments or objects, oldest first. It compares these
- * two numbers with retention.ms and retention.bytes. */
-struct log_expiry {
-    int64_t newest_ms;   /* of the record's segment and all older ones */
-    int64_t later_bytes; /* of all newer segments */
-};
-
-/* Any loop, within one turn. */
-struct log_expiry log_expiry_of(struct log *log, int64_t offset,
-                                int64_t wall_ms);
+/* Any loop, within one turn. The bytes of all segments and objects behind that
+ * of this offset. Retention compares them with retention.bytes. */
+int64_t log_expiry_later_bytes(struct log *log, int64_t offset);
 
 /* A search for segments that retention deletes early, because all their records
  * had expired when the file was last written. */
@@ -29,8 +22,12 @@ struct log_old_search {
 /* Any thread with a pin; blocks. */
 void log_expiry_find_old(struct log *log, struct log_old_search *search);
 
-/* Owner loop. From now on, retention deletes no record from this offset on. */
-void log_expiry_limit(struct log *log, int64_t offset);
+/* Owner loop. From now on, retention deletes no record from this offset on.
+ * is_held: the limit may stay for long. */
+void log_expiry_limit(struct log *log, int64_t offset, bool is_held);
+/* Owner loop. The start that retention.bytes alone wanted in the last round of
+ * retention; 0: none. */
+int64_t log_expiry_excess_end(const struct log *log);
 /* Owner loop. The start that the last log_retain() wanted, if the limit stopped
  * it; otherwise 0. */
 int64_t log_expiry_wanted(const struct log *log);

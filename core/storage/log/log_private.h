@@ -189,8 +189,10 @@ struct log {
     bool is_trimmed;          /* since it was opened */
     struct {
         bool is_limited;
+        bool is_held;
         int64_t limit;
         int64_t wanted;
+        int64_t excess_end;
     } expiry; /* see log_expiry.h */
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */

@@ -162,6 +162,7 @@ int64_t log_retain_tiers(struct log *log, int64_t wall_ms, bool needs_room)
     list = mem_alloc(((size_t)LOG_RETAIN_OBJECTS + 1 + log->segment_count) *
                      sizeof(*list));
     count = log_describe_tiers(log, wall_ms, list);
+    log->expiry.excess_end = retain_excess_end(list, count, limits);
     count = retain_count(list, count, &limits, wall_ms, &next_ms);
     log->expired_end = count == 0 ? 0 : list[count - 1].end_offset;
     next_ms = MIN(next_ms, log_retain_local(log, limits, wall_ms, list));

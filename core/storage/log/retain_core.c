@@ -89,3 +89,13 @@ uint32_t retain_count(const struct retain_segment *segments, uint32_t count,
     }
     return gone;
 }
+
+int64_t retain_excess_end(const struct retain_segment *segments, uint32_t count,
+                          struct retain_limits limits)
+{
+    int64_t next_ms;
+
+    limits.retention_ms = -1;
+    count = retain_count(segments, count, &limits, 0, &next_ms);
+    return count == 0 ? 0 : segments[count - 1].end_offset;
+}

@@ -51,5 +51,8 @@ enum { RETAIN_UNSAFE_MS = 1000 };
 uint32_t retain_count(const struct retain_segment *segments, uint32_t count,
                       const struct retain_limits *limits, int64_t wall_ms,
                       int64_t *next_ms);
+/* The end of the segments that go without retention.ms; 0: there are none. */
+int64_t retain_excess_end(const struct retain_segment *segments, uint32_t count,
+                          struct retain_limits limits);
 
 #endif

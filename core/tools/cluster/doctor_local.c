@@ -124,8 +124,7 @@ static const char status_query[] =
 struct local {
     struct doctor *doctor;
     struct str text; /* of the first column of the last row */
-    int found;
-    int statuses; /* the rows of status_query so far */
+    int statuses;    /* the rows of status_query so far */
 };
 
 static void local_columns(void *arg, const struct str *names, size_t count)
@@ -179,7 +178,6 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
     struct str partitions = values[4].bytes; /* empty: all */
 
     (void)count;
-    local->found++;
     doctor_tell(
         local->doctor, "groups", DOCTOR_PROBLEM,
         arena_printf(arena,
@@ -209,7 +207,6 @@ static bool lost_row(void *arg, const struct sql_value *values, size_t count)
     int64_t records = values[2].whole;
 
     (void)count;
-    local->found++;
     doctor_tell(
         local->doctor, "groups", DOCTOR_PROBLEM,
         arena_printf(
@@ -240,7 +237,6 @@ static bool idle_row(void *arg, const struct sql_value *values, size_t count)
     int64_t jobs = values[2].whole;
 
     (void)count;
-    local->found++;
     doctor_tell(
         local->doctor, "groups", DOCTOR_ADVICE,
         arena_printf(
@@ -274,7 +270,6 @@ static bool status_row(void *arg, const struct sql_value *values, size_t count)
     struct str group = values[0].bytes;
 
     (void)count;
-    local->found++;
     doctor_tell(
         local->doctor, "groups", DOCTOR_ADVICE,
         arena_printf(arena,
@@ -350,12 +345,6 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
                     arena_printf(&doctor->arena,
                                  "consumer groups were not checked: %s",
                                  mistake.why.text),
-                    STR_NULL);
-    } else if (local.found == 0) {
-        doctor_tell(doctor, "groups", DOCTOR_OK,
-                    STR_LIT("consumer groups: no skipped records were found "
-                            "among those that came since the broker's start "
-                            "and that no client has read"),
                     STR_NULL);
     }
     return err == ERR_NONE;
