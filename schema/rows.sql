@@ -93,6 +93,12 @@ delete from group_members where group_id = ? and place = ?;
 -- OFFSET_PUT: offsets put
 insert or replace into offsets values (?, ?, ?, ?, ?, ?, ?, ?);
 
+-- VIEW_READER_PUT: view_readers put
+insert or replace into view_readers values (?, ?, ?);
+
+-- VIEW_READER_DELETE: view_readers delete
+delete from view_readers where group_id = ? and topic = ?;
+
 -- OFFSET_DELETE: offsets delete
 delete from offsets where group_id = ? and topic = ? and partition = ?;
 

@@ -594,6 +594,19 @@ static enum err db_load_progress(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
+static enum err db_load_view_reader(struct db_loader *loader, sqlite3_stmt *row)
+{
+    const struct topic *topic =
+        topics_find(&loader->state->topics, db_text(row, 1));
+
+    return topic != NULL &&
+                   offsets_load_reader(&loader->state->offsets, db_text(row, 0),
+                                       topic->id,
+                                       (uint64_t)sqlite3_column_int64(row, 2))
+               ? ERR_NONE
+               : db_damaged(loader, "view_readers", db_text(row, 0));
+}
+
 static enum err db_load_history(struct db_loader *loader, sqlite3_stmt *row)
 {
     loader->state->topics.history_next = sqlite3_column_int64(row, 0);
@@ -769,6 +782,11 @@ static const struct db_table db_tables[] = {
     {.read = "select group_id, topic, partition, \"offset\", leader_epoch, "
              "metadata, committed_at, expire_at from offsets",
      .each = db_load_offset},
+
+    /* view_readers: after offsets. */
+    {.read = "select * from view_readers",
+     .each = db_load_view_reader,
+     .since = OFFSETS_READER_LEVEL},
 
     /* offset_progress: after offsets. */
     {.read = "select * from offset_progress",
