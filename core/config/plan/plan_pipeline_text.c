@@ -101,7 +101,6 @@ static struct str plan_run_text(const struct plan_run *run,
     }
     text = plan_append_count(text, run->dead_letters, "to its dead letters",
                              arena);
-    text = plan_append_count(text, run->withheld, "withheld", arena);
     text = plan_append_count(text, run->undecided, "undecided", arena);
     text = plan_append_count(text, run->failed, "failed", arena);
     return run->failed == 0 || run->has_warned

@@ -12,7 +12,6 @@
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
 #include "plugin/host/stray_core.h"
-#include "plugin/host/withheld_core.h"
 #include "plugin/lua/watchdog.h"
 #include "plugin/tm/lookup_table.h"
 #include "plugin/tm/sites.h"
@@ -27,12 +26,10 @@ enum {
 struct probe_faults {
     int32_t failed;
     int32_t failed_timers;
-    int32_t nil_fields;
     bool is_over_limit;
     bool is_quotable; /* the error is a fixed text of tm.emit */
     const char *lacking_list;
     struct str error;
-    struct str nil_field;
 };
 
 /* Finds the records that a backlog's clock would have passed. */
@@ -165,13 +162,8 @@ static void probe_add_faults(struct probe *probe, struct probe_faults *faults,
 {
     const struct processor_notes *notes = &result->notes;
 
-    if (result->outcome == PROCESSOR_DONE) {
-        if (!str_is_null(notes->nil_field) &&
-            (!is_in_doubt || notes->is_nil_in_record) &&
-            faults->nil_fields++ == 0) {
-            faults->nil_field = arena_str(probe->arena, notes->nil_field);
-        }
-    } else if (!is_in_doubt || notes->lacking_list != NULL) {
+    if (result->outcome != PROCESSOR_DONE &&
+        (!is_in_doubt || notes->lacking_list != NULL)) {
         if (faults->failed++ == 0) {
             faults->error = arena_str(probe->arena, result->reason);
             faults->is_quotable = str_eq(result->reason, notes->missing_value);
@@ -270,10 +262,6 @@ static bool probe_take_record(struct look_feed *feed,
     struct processor_result result;
 
     probe->out->records++;
-    if (withheld_is_evident(input->record)) {
-        probe->out->withheld++;
-        return true;
-    }
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
     probe->side->calls += result.outcome == PROCESSOR_DONE;
@@ -533,14 +521,13 @@ static void probe_report(struct probe *probe, struct plan_item *item,
     const char *remedy = probe_find_remedy(probe, faults, stops);
     struct plan_run *out = probe->out;
     struct arena *arena = probe->arena;
-    int32_t calls = out->records - out->withheld + out->timers;
+    int32_t calls = out->records + out->timers;
 
     plan_errors_note(&probe->plugin, faults->error);
     out->error = plan_errors_text(
         &probe->plugin, probe->may_quote || faults->is_quotable, arena);
     out->failed = faults->failed;
     out->undecided = probe->failures - faults->failed;
-    out->nil_fields = faults->nil_fields;
     out->lacks_state = !is_whole && pipeline_has_state(probe->pipeline);
     out->lacks_rows = probe->partial_lookups != 0;
     if (remedy != NULL && !(has_named_topic && faults->lacking_list != NULL)) {
@@ -550,17 +537,6 @@ static void probe_report(struct probe *probe, struct plan_item *item,
                       arena,
                       "the processor fails in %d of %d calls, first at %s; %s",
                       out->failed, calls, out->error.ptr, remedy));
-    }
-    if (out->nil_fields > 0) {
-        plan_warn(arena, item,
-                  arena_printf(arena, "in %d of %d calls, %s", out->nil_fields,
-                               calls, faults->nil_field.ptr));
-    }
-    if (out->withheld > 0 && stops) {
-        plan_warn(arena, item,
-                  STR_LIT("the pipeline would stop at a value that a plugin of "
-                          "the source withholds: correct that plugin, or read "
-                          "through a view"));
     }
     if (pipeline_asks_late(probe->pipeline)) {
         probe_warn_of_lacking(probe, item);

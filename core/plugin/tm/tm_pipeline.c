@@ -170,7 +170,17 @@ static unsigned emit_read_field(lua_State *lua, struct tm_call *call,
     return field;
 }
 
-/* Warns if a field that the emit names is nil, and its default is not null. */
+/* Raises an error that has no data of the record, so a plan may quote it. */
+static int emit_fail(lua_State *lua, struct tm_call *call, const char *text)
+{
+    luaL_where(lua, 1);
+    lua_pushfstring(lua, "%stm.emit: %s", lua_tostring(lua, -1), text);
+    call->notes.missing_value = emit_copy(lua, call, tm_check_str(lua, -1));
+    return lua_error(lua);
+}
+
+/* Fails if a field that the emit names is nil, and the emit would write the
+ * record's field instead, or a timer would write a tombstone. */
 static void emit_check_nil(lua_State *lua, struct tm_call *call, unsigned given,
                            struct str topic)
 {
@@ -192,20 +202,15 @@ static void emit_check_nil(lua_State *lua, struct tm_call *call, unsigned given,
     site = sites_find_emit(&call->sites, str_of(at.source + 1), at.currentline,
                            given, topic);
     taken &= site.named;
-    /* An emit that names no value is meant to copy the record. */
-    if (taken == 0 || (site.named & SITE_VALUE) == 0 ||
-        !str_is_null(call->notes.nil_field)) {
+    if (taken == 0) {
         return;
     }
     name = taken & SITE_VALUE ? "value" : taken & SITE_KEY ? "key" : "headers";
-    call->notes.is_nil_in_record = (taken & site.from_record) != 0;
-    call->notes.nil_field = arena_printf(
-        &call->arena,
-        "%s:%d: tm.emit got nil for `%s`, so it writes %s %s; skip that emit, "
-        "or write `%s = ... or tm.NULL`",
-        at.short_src, at.currentline, name,
-        is_timer ? "a null" : "the source record's", name, name);
-    tm_log_pitfall(lua, "%s", call->notes.nil_field.ptr);
+    emit_fail(lua, call,
+              lua_pushfstring(lua,
+                              "`%s` is nil; skip that emit, or write `%s = ... "
+                              "or tm.NULL`",
+                              name, name));
 }
 
 /* function: its name, for errors. */
@@ -252,14 +257,12 @@ static int tm_pipeline_emit(lua_State *lua)
         given |= emit_read_field(lua, call, &emit);
     }
     if (call->needs_value && (given & SITE_VALUE) == 0) {
-        luaL_where(lua, 1);
-        lua_pushfstring(
-            lua, "%stm.emit: value is missing or nil; write tm.NULL for none%s",
-            lua_tostring(lua, -1),
-            str_is_null(call->due.key) ? ", or tm.forward() to copy the record"
-                                       : "");
-        call->notes.missing_value = emit_copy(lua, call, tm_check_str(lua, -1));
-        return lua_error(lua);
+        return emit_fail(lua, call,
+                         str_is_null(call->due.key)
+                             ? "value is missing or nil; write tm.NULL for "
+                               "none, or tm.forward() to copy the record"
+                             : "value is missing or nil; write tm.NULL for "
+                               "none");
     }
     emit_check_nil(lua, call, given, emit.topic);
     call->emitted_bytes = before_bytes; /* emit_add() counts the copies too */

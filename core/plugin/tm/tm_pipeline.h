@@ -53,11 +53,7 @@ struct processor_emit {
 
 /* Facts about one call, whatever its outcome. */
 struct processor_notes {
-    /* A warning with its place and remedy: an emit has named a field that was
-     * nil. It has no data of the record. Null: none. */
-    struct str nil_field;
-    bool is_nil_in_record;    /* that nil came from record:json() */
-    struct str missing_value; /* the error of api = 2, also without data */
+    struct str missing_value; /* the error about a nil field; it has no data */
     bool has_read_state;
     int64_t asked_due_ms; /* of the last tm.state.is_late(); 0: none */
     bool is_late; /* the script has named a time that the clock has passed */

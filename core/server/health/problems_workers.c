@@ -16,9 +16,6 @@ static void problems_add_warnings(struct problems *problems, struct str name,
         const char *text;
         const char *remedy;
     } all[] = {
-        {"nil_field", worker->warning.text,
-         "correct the script and run `tidemark apply`; check the targets for "
-         "data that their readers must not see"},
         {"half_deleted", worker->half_deleted.text, LOOKUP_HALF_DELETED_REMEDY},
         {"held_up", worker->wait_remedy == NULL ? "" : worker->wait.text,
          worker->wait_remedy},

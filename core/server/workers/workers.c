@@ -153,7 +153,6 @@ static void workers_renew(struct workers_entry *entry,
     entry->awaits_source = false;
     entry->status.metrics_count = 0;
     entry->status.half_deleted.text[0] = '\0';
-    entry->status.warning.text[0] = '\0';
     workers_status_set(entry,
                        pipeline->is_paused ? WORKER_PAUSED : WORKER_STARTING);
 }

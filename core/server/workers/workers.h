@@ -90,7 +90,6 @@ struct worker_status {
     int pid;                 /* 0: no process runs */
     struct why error;        /* with its remedy; only if it fails or waits */
     struct why half_deleted; /* about a lookup; may be empty */
-    struct why warning;      /* about the present script; may be empty */
     struct why
         wait; /* what the clock of a running worker waits for; or empty */
     const char *wait_remedy; /* NULL: that wait is not a problem */

@@ -265,13 +265,6 @@ static void workers_status_failure(struct workers_entry *entry,
     workers_status_fail(&entry->process, str_of(why.text));
 }
 
-static void workers_status_warning(struct workers_entry *entry,
-                                   const struct jsontree *row)
-{
-    (void)why_set(&entry->status.warning, ERR_INVALID, "%.*s",
-                  STR_ARG(row->first->text));
-}
-
 static void workers_status_half_deleted(struct workers_entry *entry,
                                         const struct jsontree *row)
 {
@@ -365,7 +358,6 @@ static void workers_status_row(struct worker_process *process, struct str line)
         {"passed", workers_status_passed},
         {"failure", workers_status_failure},
         {"script_error", workers_status_script_error},
-        {"warning", workers_status_warning},
         {"half_deleted", workers_status_half_deleted},
         {"wait", workers_status_clock},
         {"log", workers_status_log},

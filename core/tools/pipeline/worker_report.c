@@ -71,18 +71,6 @@ void worker_report_log(void *arg, enum trace_level level, struct str text)
     worker_report_send(&row);
 }
 
-void worker_report_warning(struct worker *worker, struct str text)
-{
-    struct memtext row;
-
-    if (str_is_null(text) || worker->report.has_warned) {
-        return;
-    }
-    worker->report.has_warned = true;
-    JSON_ROW(memtext_open(&row), JSON_TEXT("warning", text));
-    worker_report_send(&row);
-}
-
 void worker_report_lookups(struct worker *worker)
 {
     struct str topic = STR_LIT("");

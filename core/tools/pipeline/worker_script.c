@@ -259,7 +259,6 @@ static enum err worker_apply(struct worker *worker,
                                   result->outcome == PROCESSOR_DEAD_LETTER);
     worker->report.has_called_script = worker->program != NULL;
     if (result->outcome == PROCESSOR_DONE) {
-        worker_report_warning(worker, result->notes.nil_field);
         for (int32_t i = 0; !err && i < result->emits_count; i++) {
             const struct processor_emit *emit = &result->emits[i];
 

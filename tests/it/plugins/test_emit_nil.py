@@ -1,4 +1,4 @@
-"""A missing field does not publish the whole record without a word."""
+"""A missing field does not publish the whole record."""
 import subprocess
 
 import pytest
@@ -6,7 +6,6 @@ import pytest
 import clients
 from pipelines import Operator
 from views import Site
-from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -41,18 +40,17 @@ def run(path, text):
     ("tm.emit { topic = 'a', value = nil } tm.emit { topic = 'b' }", "value"),
     ("tm.emit { value = 1, key = nil }", "key"),
     ("tm.emit { value = 1, headers = nil }", "headers"),
-    ("tm.emit { key = nil }", None),
+    ("tm.emit { key = nil }", "key"),
     ("tm.emit { value = 1 } tm.emit {}", None),
     ("tm.emit { value = tm.NULL }\ntm.emit {}", None),
     ("tm.emit { headers = { value = 'a' } --[[ value = 1 ]] }", None),
     ("local out = {} if false then out.value = 1 end tm.emit(out)", None)])
-def test_run_warns_only_of_a_named_field(tmp_path, body, field):
+def test_a_call_fails_only_for_a_named_field(tmp_path, body, field):
     out = run(tmp_path, script(body))
-    assert "failed: 0" in out
     if field:
-        assert f"tm.emit got nil for `{field}`" in out
+        assert f"tm.emit: `{field}` is nil" in out and "emits: 0" in out
     else:
-        assert "got nil" not in out
+        assert "failed: 0" in out
 
 
 @pytest.mark.parametrize("text,expected", [
@@ -65,7 +63,7 @@ def test_run_warns_only_of_a_named_field(tmp_path, body, field):
     (script("tm.state.set('a', 1, 0)", 2, "tm.forward()"), "has no record"),
     (script("tm.state.set('a', 1, 0)", 2, "tm.emit {}"), "value is missing"),
     (script("tm.state.set('a', 1, 0)", 1, "tm.emit { value = nil }"),
-     "writes a null value"),
+     "`value` is nil"),
     (script("tm.emit {}", "3 - 1"), "value is missing"),
     ("local weight = { web = 3, api = 1 }\n" + script("tm.emit {}", 2),
      "value is missing"),
@@ -75,20 +73,24 @@ def test_the_rules_of_each_api(tmp_path, text, expected):
     assert expected in run(tmp_path, text)
 
 
-def test_a_worker_reports_it_until_the_script_changes(tmp_path, start_broker):
-    broker = start_broker()
-    op = Operator(tmp_path, broker.dir())
+def test_no_reader_gets_the_record_instead(tmp_path, start_broker):
+    op = Operator(tmp_path, start_broker().dir())
     op.apply(CONFIG % "'s'", s=script(ADDRESS))
     op.send("src", CARD)
-    assert op.values("out", 1) == [CARD]
-    warning = "s.lua:2: tm.emit got nil for `value`"
-    until(lambda: warning in op.run("cluster", "status"))
-    assert warning in broker.log()
-    assert "card" not in op.run("cluster", "status")
-    op.apply(CONFIG % "{ 's', on_error = 'dead_letter' }", s=script(ADDRESS, 2))
-    until(lambda: warning not in op.run("cluster", "status"))
-    op.send("src", CARD)
-    assert op.values("p.dlq", 1) == op.values("out") == [CARD]
+    assert "s.lua:2: tm.emit: `value` is nil" in op.status(
+        state="failing")["error"]
+    op.apply(CONFIG % "{ 's', on_error = 'dead_letter' }")
+    op.send("src", '{"address":"here"}')
+    assert op.values("p.dlq", 1) == [CARD]
+    assert op.values("out", 1) == ["here"]
+
+
+def test_a_field_that_the_record_lacks_may_be_nil(tmp_path, start_broker):
+    op = Operator(tmp_path, start_broker().dir())
+    op.apply(CONFIG % "'s'",
+             s=script("tm.emit { key = record.key, value = record.value }"))
+    op.send("src", "a", {"key": "k", "value": None})
+    assert op.values("out", 2) == ["a", None]
 
 
 def test_the_new_api_waits_for_the_upgrade(tmp_path, start_broker):
@@ -105,4 +107,4 @@ def test_the_new_api_waits_for_the_upgrade(tmp_path, start_broker):
     assert "other needs feature level 10" in site.apply(
         "topics = { t = { serializers = 'other' } }", code=1)
     for name in "data", "dedup", "delay":
-        site.apply(CONFIG % repr(name))
+        site.apply((CONFIG % repr(name)).replace("{ p =", f"{{ {name} ="))
