@@ -100,21 +100,44 @@ static void masked_check_processor(struct masked_work *m, struct str name,
     item->why = text;
 }
 
-/* It would fill one partition, but lose nothing. */
+/* All records would go to one partition, so it is refused. If only the mask is
+ * new, that is refused. As with a processor, a partitioner that gets the mask
+ * today only gets a warning. */
 static void masked_check_partitioner(struct masked_work *m, struct str name,
                                      const struct settings_plugin *wanted)
 {
+    struct plan_work *work = m->work;
     struct str text = masked_find(m, true, name, wanted, wanted->spec.options);
+    const struct topic *topic = topics_find(&work->input->state->topics, name);
     struct plan_item *item;
 
     if (str_is_null(text)) {
         return;
     }
-    item = masked_find_item(m->work, PLAN_PLUGIN, name);
-    item = item != NULL ? item : masked_find_item(m->work, PLAN_LINEUP, name);
-    if (item != NULL) {
-        plan_warn(m->work->arena, item, text);
+    item = masked_find_item(work, PLAN_PLUGIN, name);
+    if (item == NULL) { /* a new topic must not be created without its mask */
+        item = masked_find_item(work, topic == NULL ? PLAN_CREATE : PLAN_LINEUP,
+                                name);
     }
+    if (item == NULL) {
+        return;
+    }
+    if (topic != NULL && topic_has_partitioner(topic) &&
+        str_eq(topic->partitioner->plugin, wanted->spec.plugin) &&
+        !str_is_null(
+            masked_find(m, false, name, wanted, topic->partitioner->options))) {
+        plan_warn(work->arena, item, text);
+        return;
+    }
+    *item = (struct plan_item){.kind = PLAN_ERROR,
+                               .resource = RESOURCE_TOPIC,
+                               .name = name,
+                               .topic_id = item->topic_id,
+                               .part = item->part,
+                               .file = item->file,
+                               .line = item->line,
+                               .bytes = -1,
+                               .why = text};
 }
 
 static bool masked_reads_fields(const struct settings_plugin *plugin)

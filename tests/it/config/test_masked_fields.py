@@ -93,6 +93,20 @@ def test_a_start_leaves_the_pipeline_out(tmp_path, start_broker):
     until(lambda: "by-field decides by" in site.broker.log())
     assert "join decides by" in site.broker.log()
     assert site.rows("select name from pipelines") == []
+    assert "by-field" not in site.run("plugin", "list")
+
+
+def test_a_partitioner_may_not_get_its_field_masked(op):
+    text = "topics = {{ t = {} }} topics.t.partitions = 8\n".format
+    placed = "topics.t.partitioner = { 'by-field', field = 'id' }"
+    assert 'give the mask on = "fetch"' in plan(
+        op, text(masked("id", on="produce")) + placed, 1)
+    op.apply(text("{}") + placed)
+    assert "by-field decides by" in plan(
+        op, text(masked("id", on="produce")) + placed, 1)
+    op.apply(text(masked("id")) + placed)
+    op.send("t", *(f'{{"id":{i}}}' for i in range(200)))
+    assert len({row["partition"] for row in op.read("t")}) == 8
 
 
 def test_a_masked_field_that_becomes_a_key_gets_a_warning(start_secure):  # noqa: F811
