@@ -83,14 +83,15 @@ static struct str plan_rename_steps(const struct pipeline *old,
                              from, to);
     }
     return arena_printf(arena,
-                        "(1) give %s state = \"absent\" and %s paused = true, "
-                        "and apply with --allow-delete; "
+                        "(1) declare both %s and %s with paused = true, and "
+                        "apply; "
                         "(2) run `tidemark group reset --yes --from-sql "
                         "\"select '" PIPELINE_ID_PREFIX
                         "%s' as group_id, topic, partition, offset from "
                         "offsets where group_id = '" PIPELINE_ID_PREFIX
-                        "%s'\"`%s; (3) remove `paused`, and apply",
-                        from, to, to, from, state.ptr);
+                        "%s'\"`%s; (3) give %s state = \"absent\", remove "
+                        "`paused`, and apply with --allow-delete",
+                        from, to, to, from, state.ptr, from);
 }
 
 /* Warns if a new pipeline takes the place of a pipeline that has left the file.
@@ -107,7 +108,9 @@ static void plan_warn_of_rename(const struct plan_work *work,
             settings_find_pipeline(work->input->settings, old->name);
 
         if (!plan_has_same_route(wanted, old) ||
-            (declared != NULL && (!declared->absent || wanted->is_paused))) {
+            (declared != NULL &&
+             (!declared->absent ||
+              (wanted->is_paused && !pipeline_has_state(old))))) {
             continue;
         }
         plan_warn(
@@ -190,13 +193,14 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     const struct settings_pipeline *wanted = item->pipeline.wanted;
     const struct pipeline *pipeline = wanted->pipeline;
     const struct lineup *now = topics_find_lineup(&state->topics, item->name);
+    struct str stranding;
     struct why why;
 
     now = lineup_is_pipeline(now) ? now : NULL;
     item->definition_now = now == NULL ? STR_NULL : now->pipeline;
     if (wanted->absent) {
         item->kind = PLAN_DELETE;
-        item->why = STR_LIT("its topics stay");
+        item->why = STR_LIT("its sources and targets stay");
         item->lineup = &none;
         item->lineup_now = now;
         return now != NULL;
@@ -214,6 +218,12 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     if (wanted->processor == NULL) { /* it failed to load */
         return false;
     }
+    stranding = plan_check_state(work, wanted);
+    if (!str_is_null(stranding)) {
+        item->kind = PLAN_ERROR;
+        item->why = stranding;
+        return true;
+    }
     plan_fill_lineup(work, item, wanted->processor, now);
     if (state_find_awaited_copy(state, pipeline) != NULL) {
         item->why = STR_LIT("it waits for the promotion of its targets");
@@ -221,7 +231,6 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     if (now == NULL) {
         plan_warn_of_rename(work, item);
     }
-    plan_warn_of_state(work, item);
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         plan_list_committed(work, item, pipeline->targets[i]);
     }
@@ -290,4 +299,7 @@ void plan_compare_pipelines(struct plan_work *work)
         plan_compare_pipeline(work, &settings->pipelines[i], &seen);
     }
     map_fini(&seen);
+    if (!work->input->is_for_broker) {
+        plan_delete_companions(work);
+    }
 }

@@ -1,4 +1,4 @@
-/* plan_pipeline_state_core.c - warns of a change after which a pipeline cannot
+/* plan_pipeline_state_core.c - refuses a change after which a pipeline cannot
  * use its stored state. */
 #include "config/plan/plan_private.h"
 
@@ -8,7 +8,8 @@
 #include "metadata/state/state_checkpoints_core.h"
 
 /* False if the state is known to be empty. After a rewind, the checkpoint
- * describes a deleted topic. A mirror's copy has another id too. */
+ * describes a deleted topic. A promoted copy has another id too. Until then,
+ * the other cluster decides about that state. */
 static bool plan_may_have_entries(const struct plan_work *work,
                                   const struct pipeline *pipeline)
 {
@@ -19,7 +20,7 @@ static bool plan_may_have_entries(const struct plan_work *work,
         &state->topics, arena_printf(work->arena, "%s" PIPELINE_STATE_SUFFIX,
                                      pipeline->name.ptr));
 
-    if (topic == NULL) {
+    if (topic == NULL || mirror_is_read_only(topic->settings.mirror)) {
         return false;
     }
     if (last != NULL && uuid_eq(last->state.id, topic->id)) {
@@ -111,11 +112,11 @@ static struct str plan_explain_stranding(const struct pipeline *now,
 {
     const struct settings_plugin *plugin = declared->items;
 
-    if (declared->count == 0 ||
+    if (declared->count == 0 || !pipeline_has_state(wanted) ||
         !str_eq(plugin->spec.plugin, now->processor.plugin)) {
         return arena_printf(arena,
                             "by the processor %s, so the records and results "
-                            "that wait in it may never be written",
+                            "that wait in it would never be written",
                             now->processor.plugin.ptr);
     }
     for (int32_t i = 0; plan_nests_sources(now) && i < now->sources_count;
@@ -123,7 +124,7 @@ static struct str plan_explain_stranding(const struct pipeline *now,
         if (!pipeline_has_source(wanted, now->sources[i])) {
             return arena_printf(arena,
                                 "with the source %s, so the records that wait "
-                                "in it will find no partner",
+                                "in it would find no partner",
                                 now->sources[i].ptr);
         }
     }
@@ -134,7 +135,7 @@ static struct str plan_explain_stranding(const struct pipeline *now,
             !plan_keeps_option(now, wanted, plugin, option)) {
             return arena_printf(arena,
                                 "with another `%.*s`, so the results around "
-                                "the change will be incomplete or wrong",
+                                "the change would be incomplete or wrong",
                                 STR_ARG(option->name));
         }
     }
@@ -164,26 +165,25 @@ static const char *plan_advise_readers(const struct plan_work *work,
     return "";
 }
 
-void plan_warn_of_state(const struct plan_work *work, struct plan_item *item)
+struct str plan_check_state(const struct plan_work *work,
+                            const struct settings_pipeline *wanted)
 {
-    const struct settings_pipeline *wanted = item->pipeline.wanted;
-    const struct pipeline *now =
-        pipelines_find(work->input->state->topics.pipelines, item->name);
+    const struct pipeline *now = pipelines_find(
+        work->input->state->topics.pipelines, wanted->pipeline->name);
     struct arena *arena = work->arena;
     struct str reason = now == NULL || !pipeline_has_state(now)
                             ? STR_NULL
                             : plan_explain_stranding(now, wanted->pipeline,
                                                      wanted->processor, arena);
 
-    if (!str_is_null(reason) && plan_may_have_entries(work, now)) {
-        plan_warn(arena, item,
-                  arena_printf(
-                      arena,
-                      "its state was built %s. To process the sources again, "
-                      "which repeats their output, apply this change with "
-                      "paused = true, run %s, and apply it without `paused`%s",
-                      reason.ptr,
-                      pipeline_rewind_commands(wanted->pipeline, arena),
-                      plan_advise_readers(work, wanted->pipeline)));
+    if (str_is_null(reason) || !plan_may_have_entries(work, now)) {
+        return STR_NULL;
     }
+    return arena_printf(
+        arena,
+        "its state was built %s. To process the sources again, which repeats "
+        "their output, first apply only paused = true, and run %s. Then apply "
+        "this change%s",
+        reason.ptr, pipeline_rewind_commands(now, arena),
+        plan_advise_readers(work, wanted->pipeline));
 }

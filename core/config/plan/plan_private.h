@@ -95,8 +95,16 @@ bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
  * after the pipelines. */
 void plan_check_masked_reads(struct plan_work *work);
 
-/* plan_pipeline_state_core.c: warns if the change strands the stored state. */
-void plan_warn_of_state(const struct plan_work *work, struct plan_item *item);
+/* plan_pipeline_state_core.c: why the declared pipeline could not use the
+ * stored state, with the remedy; null: it can, or the state is empty. */
+struct str plan_check_state(const struct plan_work *work,
+                            const struct settings_pipeline *wanted);
+
+/* plan_companions_core.c: deletes the state and the dead letters of absent
+ * pipelines and topics; after the items of those. */
+void plan_delete_companions(struct plan_work *work);
+/* Blocks these deletions while that of their owner is blocked. */
+void plan_guard_companions(struct plan_work *work);
 
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);

@@ -269,14 +269,10 @@ const char *pipeline_rewind_commands(const struct pipeline *pipeline,
                   " and `tidemark topic delete %s" PIPELINE_STATE_SUFFIX "`",
                   name)
             : STR_LIT("");
-    struct str resets = STR_LIT("");
 
-    for (int32_t i = 0; i < pipeline->sources_count; i++) {
-        resets = arena_printf(arena,
-                              "%s%s`tidemark group reset " PIPELINE_ID_PREFIX
-                              "%s --topic %s --to first`",
-                              resets.ptr, i == 0 ? "" : " and ", name,
-                              pipeline->sources[i].ptr);
-    }
-    return arena_printf(arena, "%s%s", resets.ptr, forget.ptr).ptr;
+    return arena_printf(arena,
+                        "`tidemark group reset " PIPELINE_ID_PREFIX
+                        "%s --to first`%s",
+                        name, forget.ptr)
+        .ptr;
 }

@@ -6,7 +6,8 @@ const char *mismatch_name(enum mismatch mismatch)
     static const char *const names[] = {[MISMATCH_OFFSETS] = "offsets_deleted",
                                         [MISMATCH_STATE] = "state_differs",
                                         [MISMATCH_OUTPUT] = "output_lost",
-                                        [MISMATCH_FORCED] = "output_differs"};
+                                        [MISMATCH_FORCED] = "output_differs",
+                                        [MISMATCH_REWOUND] = "rewound"};
 
     return names[mismatch];
 }
@@ -22,7 +23,7 @@ struct str mismatch_remedy(enum mismatch mismatch,
             arena, "to go on like that, run `tidemark cluster accept-loss %s`",
             name);
     }
-    if (mismatch == MISMATCH_OFFSETS) {
+    if (mismatch == MISMATCH_OFFSETS || mismatch == MISMATCH_REWOUND) {
         return arena_printf(
             arena,
             "apply paused = true for the pipeline. Get the offsets back with "

@@ -11,7 +11,8 @@ enum mismatch {
     MISMATCH_OFFSETS = 1, /* were deleted; this cannot be accepted */
     MISMATCH_STATE = 2,
     MISMATCH_OUTPUT = 4,
-    MISMATCH_FORCED = 8, /* a mirror has copied more or less of the output */
+    MISMATCH_FORCED = 8,   /* a mirror has copied more or less of the output */
+    MISMATCH_REWOUND = 16, /* the state has counted records that come again */
 };
 
 /* The cause of its problem, such as "state_differs"; NULL for none. */

@@ -99,6 +99,8 @@ static void workers_survey_topic(struct workers_survey *survey, struct str name,
     fingerprint_int(&survey->fingerprint,
                     topic_check_mirror(topic, NULL) != ERR_NONE && is_output);
     fingerprint_int(&survey->fingerprint, workers_batch_bytes_max(topic));
+    fingerprint_int(&survey->fingerprint,
+                    is_output ? workers_retention_ms(topic) : 0);
     /* A forced election can lose records, which a new worker notices. */
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         fingerprint_int(&survey->fingerprint,

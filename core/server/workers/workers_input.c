@@ -62,6 +62,34 @@ int32_t workers_batch_bytes_max(const struct topic *topic)
                         topic->settings.segment_bytes);
 }
 
+int64_t workers_retention_ms(const struct topic *topic)
+{
+    const struct topic_settings *settings = &topic->settings;
+
+    return (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) == 0 ||
+                   settings->timestamp_type == TOPIC_LOG_APPEND_TIME
+               ? -1
+               : settings->retention_ms;
+}
+
+static void workers_input_targets(const struct pipeline *pipeline,
+                                  const struct image *image, struct json *input)
+{
+    struct json list = jsonwrite_array(input, "targets");
+
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        const struct topic *topic =
+            image_find_topic(image, pipeline->targets[i]);
+
+        JSON_ADD(&list,
+                 JSON_OBJECT(
+                     NULL, JSON_TEXT("name", topic->name),
+                     JSON_NUMBER("batch_bytes", workers_batch_bytes_max(topic)),
+                     JSON_NUMBER("retention_ms", workers_retention_ms(topic))));
+    }
+    jsonwrite_end(&list);
+}
+
 static bool workers_feeds(const struct image *image,
                           const struct pipeline *writer,
                           const struct pipeline *reader)
@@ -182,7 +210,6 @@ struct str workers_input(struct workers_entry *entry,
     struct json input = JSON_BEGIN(
         memtext_open(&text), JSON_TEXT("name", pipeline->name),
         JSON_TEXTS("sources", pipeline->sources, pipeline->sources_count),
-        JSON_TEXTS("targets", pipeline->targets, pipeline->targets_count),
         JSON_TEXTS("lookups", pipeline->lookups, pipeline->lookups_count),
         JSON_BOOL("starts_at_end", pipeline->starts_at_end),
         JSON_BOOL("may_have_older_leaders",
@@ -195,15 +222,9 @@ struct str workers_input(struct workers_entry *entry,
         JSON_NUMBER("failed_source", entry->failed_at.source),
         JSON_NUMBER("failed_partition", entry->failed_at.partition),
         JSON_NUMBER("failed_offset", entry->failed_at.offset));
-    int32_t limits[PIPELINE_TARGETS_MAX] = {0};
     struct str copy;
 
-    for (int32_t i = 0; i < pipeline->targets_count; i++) {
-        limits[i] = workers_batch_bytes_max(
-            image_find_topic(image, pipeline->targets[i]));
-    }
-    JSON_ADD(&input,
-             JSON_INT32S("batch_limits", limits, pipeline->targets_count));
+    workers_input_targets(pipeline, image, &input);
     workers_input_writers(entry->workers, pipeline, image, &input);
     if (!str_is_null(pipeline->processor.plugin)) {
         workers_input_processor(entry, image, &input);

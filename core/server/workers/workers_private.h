@@ -44,6 +44,8 @@ struct workers {
 
 /* The largest batch that the topic takes. */
 int32_t workers_batch_bytes_max(const struct topic *topic);
+/* The age of a timestamp at which the topic deletes its record; -1: none. */
+int64_t workers_retention_ms(const struct topic *topic);
 /* The pipelines for whose output the clock of this one waits, directly or not.
  * out: has room for all. Returns their number. */
 int32_t workers_list_earlier(const struct image *image,

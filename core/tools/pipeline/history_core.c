@@ -116,6 +116,61 @@ bool history_find_positions(const struct history *history,
            (deleted == old->count && history_has_new_state(history, last));
 }
 
+/* The checkpoint in the state, which has the offsets of the sources. NULL: it
+ * is missing, or the state knows nothing of any record. */
+static const struct checkpoint *
+history_of_entries(const struct history *history)
+{
+    return history_is_about_state(history, history->in_state) &&
+                   (history->state.keys > 0 || history->state.time_ms > 0)
+               ? history->in_state
+               : NULL;
+}
+
+bool history_is_rewound(const struct history *history,
+                        const struct history_offset *offsets,
+                        const struct checkpoint_topic *source)
+{
+    const struct checkpoint *built = history_of_entries(history);
+
+    for (int32_t i = 0; built != NULL && i < built->sources_count; i++) {
+        const struct checkpoint_topic *old = &built->sources[i];
+
+        if (old->marks == NULL ||
+            !history_names(old->id, source->id, source->origin)) {
+            continue;
+        }
+        for (int32_t p = 0; p < MIN(old->count, source->count); p++) {
+            if (!offsets[p].is_by_worker && offsets[p].mark.offset >= 0 &&
+                offsets[p].mark.offset < old->marks[p].offset) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool history_has_foreign_state(const struct history *history,
+                               const struct checkpoint_topic *sources,
+                               int32_t count)
+{
+    const struct checkpoint *built = history_of_entries(history);
+    int32_t kept = 0;
+
+    /* A pipeline on a standby is new too, but its copied state is its own. */
+    if (built == NULL || history->stored != NULL ||
+        !uuid_is_zero(history->state_origin)) {
+        return false;
+    }
+    for (int32_t i = 0; i < built->sources_count; i++) {
+        for (int32_t j = 0; j < count; j++) {
+            kept += history_names(built->sources[i].id, sources[j].id,
+                                  sources[j].origin);
+        }
+    }
+    return kept < built->sources_count;
+}
+
 void history_find_ends(const struct history *history,
                        struct checkpoint_topic *output)
 {

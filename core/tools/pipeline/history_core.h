@@ -35,6 +35,16 @@ bool history_state_fits(const struct history *history);
 MUST_USE bool history_find_positions(const struct history *history,
                                      const struct history_offset *offsets,
                                      struct checkpoint_topic *source);
+/* Whether a reset has moved an offset of the source to a record that the state
+ * has counted. */
+bool history_is_rewound(const struct history *history,
+                        const struct history_offset *offsets,
+                        const struct checkpoint_topic *source);
+/* Whether a deleted pipeline has left the state, and built it from a topic that
+ * is not among these sources. */
+bool history_has_foreign_state(const struct history *history,
+                               const struct checkpoint_topic *sources,
+                               int32_t count);
 /* Sets the output's marks to those that its logs must still reach, and takes
  * over its pending time. */
 void history_find_ends(const struct history *history,

@@ -185,6 +185,7 @@ static enum err worker_turn(struct worker *worker)
     enum err err;
 
     err = worker_fetch(worker);
+    worker->turn_ms = worker_read_wall_ms(worker);
     /* Timers come first, because a record may need the room that they free. */
     while (!err && !worker_is_stopping) {
         err = worker_run_timers(worker);

@@ -97,8 +97,7 @@ static struct checkpoint_state worker_sum_up_state(const struct worker *worker)
         .time_ms = store_time_ms(worker->state.store)};
 }
 
-static bool worker_is_accepted(const struct worker *worker,
-                               enum mismatch mismatch)
+bool worker_is_accepted(const struct worker *worker, enum mismatch mismatch)
 {
     return (jsontree_number(worker->input, "accepted") & mismatch) != 0;
 }

@@ -4,6 +4,7 @@
 
 #include "metadata/model/losses_core.h"
 #include "base/murmur2.h"
+#include "base/units.h"
 #include "tools/pipeline/state_record_core.h"
 #include "wire/checkpoint_record.h"
 
@@ -80,15 +81,40 @@ enum err worker_output_open(struct worker_output *output)
         &output->sender, &worker->why);
 }
 
+/* A target would accept an expired record, and then delete it. */
+static enum err worker_check_age(const struct worker_output *output,
+                                 int64_t timestamp_ms,
+                                 struct worker_place cause)
+{
+    struct worker *worker = output->worker;
+    int64_t age_ms = worker->turn_ms - timestamp_ms;
+
+    if (output >= worker->letters_output || output->retention_ms < 0 ||
+        timestamp_ms < 0 || age_ms <= output->retention_ms) {
+        return ERR_NONE;
+    }
+    worker->failed_at = cause;
+    return why_set(
+        &worker->why, ERR_INVALID,
+        "the output has a timestamp that is %s old, but topic \"%.*s\" keeps "
+        "records for %s, so retention would delete it at once; give that "
+        "topic a higher retention.ms, or message.timestamp.type = "
+        "\"LogAppendTime\"",
+        units_duration_about(&worker->arena, age_ms), STR_ARG(output->topic),
+        units_duration_readable(&worker->arena, output->retention_ms));
+}
+
 enum err worker_output_add(struct worker_output *output,
                            const struct batch_record *record, int32_t partition,
                            struct worker_place cause)
 {
     struct worker *worker = output->worker;
-    enum err err =
-        output->sender == NULL ? worker_output_open(output) : ERR_NONE;
+    enum err err = worker_check_age(output, record->timestamp, cause);
     struct why why;
 
+    if (!err && output->sender == NULL) {
+        err = worker_output_open(output);
+    }
     if (err) {
         return err;
     }

@@ -61,6 +61,7 @@ struct worker_output {
     struct str topic;
     struct sender *sender;        /* NULL: not opened */
     size_t batch_bytes_max;       /* only of a target */
+    int64_t retention_ms;         /* likewise; -1: no timestamp expires */
     int64_t emitted;              /* since the last commit */
     struct checkpoint_topic ends; /* without partitions if it is missing */
     bool has_plugins; /* so the offsets of its records may be unknown */
@@ -93,7 +94,6 @@ struct worker_report {
     char *error_row;     /* the members of the first unreported error */
     int32_t errors;      /* that it stands for */
     bool has_called_script;
-    bool has_warned;
     struct str half_deleted; /* the lookup that was last reported as such */
     int64_t next_ms;         /* for errors and metrics */
     int64_t alive_ms;        /* when it last said that it is alive */
@@ -118,6 +118,7 @@ struct worker {
     int32_t sources_count;
     struct merger merger;
     struct wall_core wall;
+    int64_t turn_ms; /* worker_read_wall_ms() after the last fetch */
     struct writers writers;
 
     struct plugin_program *program; /* NULL: records are copied */
@@ -195,7 +196,8 @@ MUST_USE enum err worker_open_receiver(struct worker *worker,
                                        struct receiver *receiver);
 /* Joins the group, and reads its offsets. */
 MUST_USE enum err worker_source_open(struct worker *worker);
-/* Moves to the offsets at which the worker continues. */
+/* Moves to the offsets at which the worker continues. Clears the state after a
+ * reset to the start, and fails after another rewind. */
 MUST_USE enum err worker_source_seek(struct worker *worker);
 /* After a fetch: logs that the partition was cut, or that records were deleted
  * before they were read. */
@@ -206,6 +208,8 @@ MUST_USE enum err worker_heartbeat(struct worker *worker);
 
 /* worker_checkpoint.c: asks for the stored checkpoint and the topics' ids. */
 MUST_USE enum err worker_checkpoint_load(struct worker *worker);
+/* Whether an operator has run `cluster accept-loss` for it. */
+bool worker_is_accepted(const struct worker *worker, enum mismatch mismatch);
 /* Compares the restored state and the outputs with the last checkpoint. */
 MUST_USE enum err worker_checkpoint_check(struct worker *worker);
 /* worker_forced.c: fails at the first start after `promote --force`, unless the
@@ -289,8 +293,6 @@ void worker_report_counters(struct worker *worker);
 void worker_report_event(const char *name);
 /* A tm_log_cb. */
 void worker_report_log(void *arg, enum trace_level level, struct str text);
-/* Sends the first warning about the script, for `doctor`. text: may be null. */
-void worker_report_warning(struct worker *worker, struct str text);
 /* Tells `doctor` which lookup has half-deleted keys, if that has changed. */
 void worker_report_lookups(struct worker *worker);
 void worker_report_wait(const struct worker_wait *wait);

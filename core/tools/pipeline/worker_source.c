@@ -276,6 +276,74 @@ static enum err worker_seek(struct worker_source *source)
     return err ? err : worker_seek_marks(source);
 }
 
+/* Sets *is_at_start to false if the worker would skip a record of the source.
+ */
+static enum err worker_compare_starts(struct worker_source *source,
+                                      bool *is_at_start)
+{
+    struct worker *worker = source->worker;
+    int32_t count = source->positions.count;
+    int64_t *starts =
+        arena_array(&worker->arena, (size_t)count, sizeof(*starts));
+    struct metadata_response_topic *topic;
+    enum err err = client_topic(worker->client, source->receiver->topic, false,
+                                &worker->arena, &topic, &worker->why);
+
+    if (!err) {
+        topic->partitions_count = MIN(topic->partitions_count, count);
+        err = place_find(worker->client, topic, PLACE_FIRST, starts,
+                         &worker->arena, &worker->why);
+    }
+    for (int32_t i = 0; !err && i < count; i++) {
+        *is_at_start &= source->positions.marks[i].offset <= starts[i];
+    }
+    return err;
+}
+
+/* The first commit stores the deletions together with the offsets. */
+static void worker_clear_state(struct worker *worker, const char *cause)
+{
+    store_clear(worker->state.store);
+    worker_report_log(
+        NULL, TRACE_INFO,
+        arena_printf(&worker->arena, "it clears its state, because %s", cause));
+}
+
+/* The state must not have counted a record that the worker will read. */
+static enum err worker_match_state(struct worker *worker)
+{
+    struct checkpoint_topic all[PIPELINE_SOURCES_MAX];
+    bool is_rewound = false;
+    bool is_at_start = true;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; i < worker->sources_count; i++) {
+        all[i] = worker->sources[i].positions;
+        is_rewound |= history_is_rewound(&worker->history,
+                                         worker->sources[i].committed, &all[i]);
+    }
+    if (history_has_foreign_state(&worker->history, all,
+                                  worker->sources_count)) {
+        worker_clear_state(worker, "it was built from another topic");
+        return ERR_NONE;
+    }
+    if (!is_rewound) {
+        return ERR_NONE;
+    }
+    for (int32_t i = 0; !err && i < worker->sources_count; i++) {
+        err = worker_compare_starts(&worker->sources[i], &is_at_start);
+    }
+    if (!err && is_at_start) {
+        worker_clear_state(worker, "its offsets were reset to the start");
+    } else if (!err && !worker_is_accepted(worker, MISMATCH_REWOUND)) {
+        worker->mismatch = MISMATCH_REWOUND;
+        err = why_set(&worker->why, ERR_INVALID,
+                      "its offsets were moved back, but not to the start of "
+                      "all sources, so its state would count records twice");
+    }
+    return err;
+}
+
 enum err worker_source_seek(struct worker *worker)
 {
     enum err err = ERR_NONE;
@@ -286,7 +354,7 @@ enum err worker_source_seek(struct worker *worker)
     for (int32_t i = 0; !err && i < worker->sources_count; i++) {
         err = worker_seek(&worker->sources[i]);
     }
-    return err;
+    return err ? err : worker_match_state(worker);
 }
 
 static enum err worker_open_partitions(struct worker_source *source)

@@ -48,8 +48,6 @@ static void worker_name_topics(struct worker *worker)
 {
     const struct jsontree *input = worker->input;
     struct worker_output *output = worker->outputs;
-    const struct jsontree *limit =
-        jsontree_member(input, "batch_limits")->first;
 
     for (const struct jsontree *at = jsontree_member(input, "sources")->first;
          at != NULL; at = at->next) {
@@ -61,11 +59,11 @@ static void worker_name_topics(struct worker *worker)
     }
     for (const struct jsontree *at = jsontree_member(input, "targets")->first;
          at != NULL; at = at->next) {
-        *output++ =
-            (struct worker_output){.worker = worker,
-                                   .topic = at->text,
-                                   .batch_bytes_max = (size_t)limit->whole};
-        limit = limit->next;
+        *output++ = (struct worker_output){
+            .worker = worker,
+            .topic = jsontree_member(at, "name")->text,
+            .batch_bytes_max = (size_t)jsontree_number(at, "batch_bytes"),
+            .retention_ms = jsontree_member(at, "retention_ms")->whole};
         worker->targets_count++;
     }
     output[1] = (struct worker_output){
