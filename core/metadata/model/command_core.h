@@ -76,7 +76,8 @@
     COMMAND(49, FORGET_OBJECTS, forget_objects, 11, 0, true)                   \
     COMMAND(50, SET_STORE, set_store, 11, 0, true)                             \
     COMMAND(51, NOTE_OWNER, note_owner, 11, 0, true)                           \
-    COMMAND(52, NOTE_APPLY, note_apply, 12, 0, true)
+    COMMAND(52, NOTE_APPLY, note_apply, 12, 0, true)                           \
+    COMMAND(53, REOPEN_JOBS, reopen_jobs, 12, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

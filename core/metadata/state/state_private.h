@@ -150,6 +150,11 @@ void state_start_queues(struct state_step *step, struct str group_id);
 /* Call it before a group or its offsets are deleted, so that no late change
  * creates their queues again. */
 void state_fence_queues(struct state_step *step, struct str group_id);
+/* Leaves open and unread records as they are.
+ * Errors: ERR_GROUP_ID_NOT_FOUND (there is no such queue),
+ *         ERR_INVALID_RECORD_STATE (a dead record is not finished yet). */
+enum err state_reopen_jobs(struct state_step *step,
+                           const struct command_reopen_jobs *c);
 
 /* state_losses_core.c */
 enum err state_note_losses(struct state_step *step,

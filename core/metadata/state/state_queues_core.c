@@ -205,3 +205,67 @@ enum err state_change_queues(struct state_step *step,
     }
     return ERR_NONE;
 }
+
+/* Whether a record waits for its leader to finish it. Its letter may exist
+ * already, and that change would undo the reopening. */
+static bool state_reopens_dead(const struct offset *offset,
+                               const struct command_reopen_jobs *c)
+{
+    for (int32_t i = 0; i < c->offsets_count; i++) {
+        struct queue_range open =
+            stored_queue_unfinished(offset, c->offsets[i]);
+
+        if (open.first == c->offsets[i] &&
+            (open.death != QUEUE_ALIVE ||
+             queue_range_is_spent(&open, c->deliveries))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* It does not fence the leader, whose members would lose their locks. */
+enum err state_reopen_jobs(struct state_step *step,
+                           const struct command_reopen_jobs *c)
+{
+    struct state *state = step->state;
+    struct command_reopen_jobs *done = &step->result->reopened;
+    struct offset_place place = {c->group_id, c->topic_id, {0}, c->partition};
+    struct offset *offset = offsets_find_writable(&state->offsets, &place);
+    struct offset value = {.leader_epoch = -1, .expire_at_ms = -1};
+    struct stored_queue_edit edit;
+
+    if (offset == NULL || offset->queue == NULL) {
+        return why_set(&step->result->why, ERR_GROUP_ID_NOT_FOUND,
+                       "the group has no queue in this partition");
+    }
+    if (state_reopens_dead(offset, c)) {
+        return why_set(&step->result->why, ERR_INVALID_RECORD_STATE,
+                       "the queue has not finished a dead job yet");
+    }
+    *done = *c;
+    done->offsets_count = 0;
+    done->offsets = arena_array(&step->result->arena, (size_t)c->offsets_count,
+                                sizeof(*done->offsets));
+    place.topic_name = topics_find_id(&state->topics, c->topic_id)->name;
+    edit = state_edit_queue(step, &place, offset);
+    for (int32_t i = 0; i < c->offsets_count; i++) {
+        int64_t at = c->offsets[i];
+
+        if (at >= 0 && at < edit.queue->next &&
+            stored_queue_unfinished(offset, at).first > at) {
+            stored_queue_add(&edit,
+                             (struct queue_range){.first = at, .last = at});
+            done->offsets[done->offsets_count++] = at;
+        }
+    }
+    stored_queue_end(&edit);
+    if (done->offsets_count > 0) {
+        value.offset = edit.queue->ranges.first->key;
+        value.committed_at_ms = offset->committed_at_ms;
+        value.progress = state_progress_of_reset(state, &place);
+        (void)offsets_put(edit.offsets, &place, &value, STR_LIT(""),
+                          step->rows);
+    }
+    return ERR_NONE;
+}

@@ -460,6 +460,19 @@ void queue_finish_dead(struct queue *queue, struct queue_ranges dead,
     }
 }
 
+void queue_reopen(struct queue *queue, int64_t offset, struct queue_time time)
+{
+    struct span *span = span_find(queue, offset);
+
+    if (offset < queue->next && (span == NULL || span->range.first > offset)) {
+        queue->time = time;
+        span = span_new(queue,
+                        (struct queue_range){.first = offset, .last = offset});
+        span->needs_route = true;
+        span_settle(queue, span);
+    }
+}
+
 bool queue_row_at(const struct queue *queue, int64_t offset,
                   struct queue_time time, struct queue_row *out)
 {

@@ -226,6 +226,9 @@ struct queue_dead queue_dead(struct queue *queue, int32_t max_records,
 void queue_finish_dead(struct queue *queue, struct queue_ranges dead,
                        int64_t end);
 
+/* Opens a finished record that the state has opened again already. */
+void queue_reopen(struct queue *queue, int64_t offset, struct queue_time time);
+
 /* --- for people --- */
 
 struct queue_row {

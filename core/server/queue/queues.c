@@ -48,11 +48,56 @@ static void queues_send_expiry(struct queues *queues,
     mail_send(expiry->loop->loop, &expiry->mail);
 }
 
+/* The jobs that a replay has opened again in the state. */
+struct queues_reopening {
+    struct mail mail;
+    struct queues_loop *loop;
+    struct command_reopen_jobs jobs; /* its texts and arrays are behind it */
+};
+
+/* A queue that is not loaded yet gets the jobs from its load. */
+static void queues_reopen(struct mail *mail)
+{
+    struct queues_reopening *own =
+        container_of(mail, struct queues_reopening, mail);
+    const struct command_reopen_jobs *jobs = &own->jobs;
+    struct share_group *group = map_find(&own->loop->groups, jobs->group_id);
+    struct hosted_queue *queue =
+        group == NULL ? NULL : map_find(&group->queues, share_key(jobs));
+
+    if (queue != NULL && queue->core != NULL) {
+        for (int32_t i = 0; i < jobs->offsets_count; i++) {
+            queue_reopen(queue->core, jobs->offsets[i], queues_time(own->loop));
+        }
+        hosted_queue_touch(queue);
+    }
+    mem_free(own);
+}
+
+static void queues_send_reopening(struct queues *queues,
+                                  const struct command_reopen_jobs *jobs)
+{
+    struct str id = jobs->group_id;
+    size_t bytes = (size_t)jobs->offsets_count * sizeof(*jobs->offsets);
+    struct queues_reopening *own = mem_zalloc(sizeof(*own) + bytes + id.len);
+
+    own->mail.deliver = queues_reopen;
+    own->loop = queues_loop_of(queues, id);
+    own->jobs = *jobs;
+    own->jobs.offsets = memcpy(own + 1, jobs->offsets, bytes);
+    own->jobs.group_id.ptr = memcpy((char *)(own + 1) + bytes, id.ptr, id.len);
+    mail_send(own->loop->loop, &own->mail);
+}
+
 static void queues_applied(struct controller_watch *watch,
                            const struct state_result *result)
 {
     uint32_t refused = 0;
 
+    if (result->reopened.offsets_count > 0) {
+        queues_send_reopening(container_of(watch, struct queues, watch),
+                              &result->reopened);
+    }
     for (int32_t i = 0; i < result->groups.groups_count; i++) {
         /* A replaced coordinator misses the heartbeats of healthy members. */
         if (refused < result->refusals_count &&
