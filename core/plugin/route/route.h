@@ -78,6 +78,7 @@ struct route_append {
     struct validate_rules rules;
     bool needs_check;    /* some keys or timestamps break the rules as sent */
     bool may_retry_late; /* as in struct replica_append */
+    bool is_dry;         /* the plugins judge it, and no record is stored */
     /* For gate_admit(); borrowed. NULL: the batch is not transactional. */
     struct gate_request *gate_request;
     struct plugin_context context;

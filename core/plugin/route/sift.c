@@ -8,6 +8,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/mem.h"
+#include "wire/own_clients.h"
 
 enum { SIFT_HOOKS = ATTACHMENT_RUNS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
 
@@ -26,7 +27,7 @@ bool sift_has_partitioners(const struct job *job)
 bool sift_is_needed(const struct job *job)
 {
     return sift_has_serializers(job) || sift_has_partitioners(job) ||
-           job->asker->needs_check;
+           job->asker->needs_check || job->asker->is_dry;
 }
 
 bool sift_is_given_up(const struct job *job)
@@ -461,6 +462,31 @@ static enum err sift_serialize(struct sift *sift, int32_t flags)
     return err || sift->chain != NULL ? err : sift_check(sift);
 }
 
+bool sift_is_replay(const struct sift *sift)
+{
+    return attachment_matches(STR_LIT(OWN_CLIENT_REPLAY "*"),
+                              sift->asker->context.client_id);
+}
+
+/* A new letter would keep the changes of the replay's fix. So the replay gets a
+ * rejection instead, and puts its letter back as it was first sent. */
+static enum err sift_return_letters(struct sift *sift)
+{
+    struct job *job = sift->job;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; i < sift->plan.count; i++) {
+        if (sift->plan.homes[i] == CUT_DEAD_LETTER) {
+            refusal_blame(&job->refusal, &job->arena, i,
+                          sift->memo.causes[i].reason.ptr);
+            err = ERR_INVALID_RECORD;
+        } else if (sift->asker->is_dry) {
+            sift->plan.homes[i] = CUT_DROPPED;
+        }
+    }
+    return err;
+}
+
 /* The steps after the plugins. */
 static void sift_finish(struct sift *sift, enum err err)
 {
@@ -468,6 +494,9 @@ static void sift_finish(struct sift *sift, enum err err)
 
     if (!err && sift->ask.header != NULL) {
         err = sift_take_verdict(sift);
+    }
+    if (!err && sift_is_replay(sift)) {
+        err = sift_return_letters(sift);
     }
     if (!err) {
         err = sift_all_stay(sift) ? sift_keep_whole(sift) : sift_split(sift);

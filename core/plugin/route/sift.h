@@ -56,6 +56,8 @@ void sift_end_serializers(struct sift *sift);
 /* Lists the record in the refusal. Returns the error that it calls for. */
 enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
                      const struct chain_verdict *verdict);
+/* Whether `dlq replay` has sent the batch. */
+bool sift_is_replay(const struct sift *sift);
 /* Makes the record a dead letter. reason: lives as long as the sift. */
 void sift_divert(struct sift *sift, int32_t index, const struct runner *runner,
                  enum plugin_hook hook, struct str reason);

@@ -88,11 +88,6 @@ static void sites_read_field(struct site *site, struct lexer at)
     site->named |= field;
     if (field == SITE_TOPIC) {
         site->topic = sites_read_expression(&at);
-        return;
-    }
-    lexer_next(&at);
-    if (sites_skip(&at, ":") && lexer_is_word(&at, "json")) {
-        site->from_record |= field;
     }
 }
 
@@ -197,7 +192,6 @@ struct site sites_find_emit(const struct sites *sites, struct str file,
             str_eq(site->file, file) && sites_fits(site, given, topic)) {
             found = found.line == 0 ? *site : found;
             found.named &= site->named;
-            found.from_record &= site->from_record;
         }
     }
     return found;

@@ -27,7 +27,6 @@ struct site {
     struct str source; /* of the whole file */
     int line;
     unsigned named;       /* the fields that it sets */
-    unsigned from_record; /* those that begin with record:json */
     bool is_open;         /* its table is a variable, and may have more */
     struct str topic;     /* the Lua expression; null: none */
 };
