@@ -181,9 +181,9 @@ def test_a_retention_that_is_switched_on_acts_at_once(node, volume):
     start(node, volume)
     write_six_days(node)
     run(node, "topic", "alter", "t", "--config", "cleanup.policy=compact",
-        "--config", "retention.ms=1m", "--yes")
+        "--config", "retention.ms=1m", "--allow-delete")
     before = volume.left()
     done = run(node, "topic", "alter", "t", "--config", "cleanup.policy=delete",
-               "--yes")
+               "--allow-delete")
     assert "at once" in done.stderr
     until(lambda: volume.left() > before + 5 * PIECE, BEFORE_TIMERS)

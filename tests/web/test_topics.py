@@ -272,6 +272,28 @@ def test_a_change_with_a_warning_needs_consent(broker, raw, console):
     assert retention(broker, topic) == "360000"
 
 
+def test_a_retention_needs_its_unit(broker, console):
+    topic = unique("unit")
+    page = console(broker, route("topics"))
+    dialog = act(page, "Create topic")
+    dialog.get_by_label("Name").fill(topic)
+    retention_box = dialog.get_by_label("Retention")
+    retention_box.fill("7")
+    retention_box.press("Enter")
+    assert "unit" in retention_box.evaluate("box => box.validationMessage")
+    retention_box.fill("-1")
+    submit(dialog)
+    assert retention(broker, topic) == "-1"
+
+    go(page, route("topics", topic, tab="configs"))
+    dialog = act(page, "Change retention.ms")
+    page.keyboard.type("7\n")
+    expect(dialog.locator("input:invalid")).to_be_visible()
+    page.keyboard.type("d")
+    submit(dialog)
+    assert retention(broker, topic) == "604800000"
+
+
 def test_an_edit_during_the_dry_run_is_not_saved(broker, raw, console):
     topic = fill_old(broker, raw)
     page = console(broker, route("topics", topic, tab="configs"))
@@ -291,7 +313,8 @@ def test_an_edit_during_the_dry_run_is_not_saved(broker, raw, console):
 
 def test_a_trim_that_would_fail_has_no_preview(broker, raw, console):
     topic = fill_old(broker, raw)
-    broker.run("topic", "alter", topic, "--config", "cleanup.policy=compact")
+    broker.run("topic", "alter", topic, "--config", "cleanup.policy=compact",
+               "--allow-delete")
     dialog = act(console(broker, route("topics", topic)), "Trim")
     dialog.get_by_label("to confirm").fill(topic)
     expect(dialog.get_by_role("alert")).to_contain_text("compact")

@@ -113,24 +113,31 @@ struct str controller_defaults_problem(const struct controller *controller,
 
 void controller_defaults_warn(const struct controller *controller)
 {
-    const struct controller_options *options = &controller->options;
     struct arena arena = {0};
     struct str text = controller_defaults_problem(controller, &arena);
+    struct str name;
 
     if (!str_is_null(text)) {
         trace(TRACE_WARN, "%s; " CONTROLLER_DEFAULTS_REMEDY, text.ptr);
     }
-    for (int32_t i = 0; i < options->defaults_count; i++) {
-        const struct topic_override *own = &options->defaults[i];
+    for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
         struct str dynamic =
-            defaults_dynamic(meta_state(controller->meta)->configs, own->name);
+            defaults_dynamic(meta_state(controller->meta)->configs, name);
+        struct str own = defaults_own(controller, name);
+        bool has_line = !str_is_null(own);
+        bool keeps_less;
 
-        if (!str_is_null(dynamic) && !str_eq(dynamic, own->value) &&
-            !defaults_is_of_creation(own->name)) {
+        if (str_is_null(dynamic) || defaults_is_of_creation(name)) {
+            continue;
+        }
+        own = has_line ? own : defaults_built_in(name, &arena);
+        keeps_less = defaults_keep_less(name, dynamic, own);
+        if (keeps_less || (has_line && !str_eq(dynamic, own))) {
             trace(TRACE_WARN,
                   "this broker's config has the default %.*s = %.*s, but the "
-                  "dynamic default %s is in force; see `tidemark plan`",
-                  STR_ARG(own->name), STR_ARG(own->value), dynamic.ptr);
+                  "dynamic default %s is in force%s; see `tidemark plan`",
+                  STR_ARG(name), STR_ARG(own), dynamic.ptr,
+                  keeps_less ? ", because a start deletes no records" : "");
         }
     }
     arena_reset(&arena);

@@ -133,10 +133,18 @@ reconcile_phase_of(const struct reconcile *reconcile,
                : RECONCILE_PLUGINS;
 }
 
-/* A new topic gets its kept partitioner, unless the file has a newer one. */
+/* A new topic gets its kept partitioner, unless the file has a newer one that
+ * the plan accepts. */
 static bool reconcile_prefers_kept(const struct reconcile *reconcile,
                                    const struct plan *plan, struct str name)
 {
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->items[i].kind == PLAN_ERROR &&
+            str_eq(plan->items[i].name, name) &&
+            str_eq(str_of(plan->items[i].part), STR_LIT("partitioner"))) {
+            return true;
+        }
+    }
     if (topics_find_partitioner(&reconcile_state(reconcile)->topics, name,
                                 ATTACHMENT_PARTITIONER) == NULL) {
         return false;

@@ -119,7 +119,7 @@ static void steps_pair_growth(struct step *steps, size_t count)
 }
 
 /* Creates a declared NAME.dlq before NAME, whose creation would otherwise add
- * it with default configs. */
+ * it with default configs. For the same reason, it is deleted after NAME. */
 static void steps_order_dead_letters(struct steps_item *items, size_t count)
 {
     struct map by_owner = {0};
@@ -127,15 +127,22 @@ static void steps_order_dead_letters(struct steps_item *items, size_t count)
     for (size_t i = 0; i < count; i++) {
         struct str owner = topic_name_without_dlq(items[i].step->topic);
 
-        if (items[i].step->kind == STEP_CREATE && !str_is_null(owner)) {
+        if ((items[i].step->kind == STEP_CREATE ||
+             items[i].step->kind == STEP_DELETE) &&
+            !str_is_null(owner)) {
             map_put(&by_owner, owner, &items[i]);
         }
     }
     for (size_t i = 0; i < count; i++) {
         struct steps_item *dlq = map_find(&by_owner, items[i].step->topic);
 
-        if (items[i].step->kind == STEP_CREATE && dlq != NULL) {
+        if (dlq == NULL || dlq->step->kind != items[i].step->kind) {
+            continue;
+        }
+        if (dlq->step->kind == STEP_CREATE) {
             steps_follow(&items[i], dlq);
+        } else if (&items[i] < dlq) {
+            steps_follow(dlq, &items[i]);
         }
     }
     map_fini(&by_owner);

@@ -200,7 +200,6 @@ struct plan_run {
     int64_t emitted[PIPELINE_TARGETS_MAX];  /* in the order of the targets */
     bool keeps_times[PIPELINE_TARGETS_MAX]; /* an emit is as old as its input */
     int32_t dead_letters;
-    int32_t nil_fields; /* calls in which an emit got nil for a field */
     int32_t failed;
     int32_t undecided; /* other failures, perhaps for lack of state or rows */
     struct str error;  /* the first; null: none */

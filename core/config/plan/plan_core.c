@@ -576,6 +576,7 @@ void plan_compare(const struct plan_input *input,
         plan_guard(input, &work.items[i]);
         plan_guard_source(&kept, &work.items[i]);
     }
+    plan_guard_companions(&work);
     plan_list_protected(&work);
     for (size_t i = 0; i < work.count; i++) {
         if (work.items[i].needs != NULL) {

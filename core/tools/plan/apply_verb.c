@@ -411,6 +411,19 @@ static void apply_check_blocked(struct cli *cli, const struct plan *plan)
     }
 }
 
+/* The first apply after an upgrade brings the rules that could stop a client.
+ * A broker of an earlier version has none that wait. */
+static void apply_note(struct cli *cli, const char *place)
+{
+    enum err err =
+        cli_is_ok(cli)
+            ? ask(place, STR_LIT("{\"verb\":\"cluster.note_apply\"}"), NULL,
+                  NULL, &cli->why)
+            : ERR_NONE;
+
+    cli_check(cli, err == ERR_UNKNOWN_VERB ? ERR_NONE : err);
+}
+
 static void apply_planned(struct cli *cli, const struct planned *planned)
 {
     struct apply apply = {.count = apply_count(planned->plan),
@@ -434,6 +447,7 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
         cli_take_code(
             cli, apply_run(planned->folder, planned->plan, &apply, cli->args));
     }
+    apply_note(cli, planned->folder);
     apply_check_blocked(cli, planned->plan);
 }
 
@@ -465,6 +479,7 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
     } else {
         apply_policy(cli->place, &file->plan.policy, &apply);
     }
+    apply_note(cli, cli->place);
     apply_check_blocked(cli, &file->plan);
 }
 

@@ -91,12 +91,24 @@ def test_one_brokers_default_deletes_nothing(new_cluster, setting):
     assert text in said(one)
 
 
+def test_no_majority_of_restarts_deletes_records(new_cluster):
+    cluster = new_cluster(config=keep("30d"), **OFTEN).start()
+    cluster.produce(cluster.create("t"), [b"a"],
+                    timestamp=int(time.time() * 1000) - 10 * DAY)
+    cluster.configure("")
+    for node in cluster:
+        restart(cluster, lambda: None, node)
+    wait_days(cluster, 30)
+    assert "a start deletes no records" in said(cluster[3])
+    assert [value for _, value in cluster.read("t", 0)] == [b"a"]
+
+
 @pytest.mark.slow
 def test_an_edit_counts_when_a_majority_has_restarted(new_cluster):
     cluster = new_cluster(config=keep("30d")).start()
     cluster.create("t")
-    cluster.configure(keep("9d"))
-    for node, days, problems in zip(cluster, (30, 9, 9), (1, 1, 0),
+    cluster.configure(keep("90d"))
+    for node, days, problems in zip(cluster, (30, 90, 90), (1, 1, 0),
                                     strict=True):
         restart(cluster, lambda: None, node)
         wait_days(cluster, days)
@@ -267,7 +279,8 @@ def test_the_plan_names_the_topics_and_counts_their_loss(single):
     for topic in "t", "own":
         single.produce(topic, [b"a", b"b"])
     single.configure(keep("1ms"))
-    plan = node.cli("plan", "--out", "saved", status=2).stdout
+    plan = node.cli("plan", "--out", "saved", "--allow-delete",
+                    status=2).stdout
     assert "this changes the topic t\n" in plan and "2 records" in plan
     node.cli("apply", "saved")
     until("retention has run", lambda: not node.on_disk("t"))
@@ -318,10 +331,10 @@ def test_a_restart_does_not_undo_a_later_apply(single):
 def test_an_applied_value_outlasts_its_line_until_an_edit(single):
     single.configure(keep("90d"))
     single[1].cli("apply", "--yes")
-    for config, days in (keep("90d"), 90), ("", 90), (keep("7d"), 7):
+    for config, days in (keep("90d"), 90), ("", 90), (keep("99d"), 99):
         restart(single, lambda text=config: single.configure(text))
         wait_days(single, days)
-    assert f"changes from {90 * DAY} to {7 * DAY}" in said(single[1])
+    assert f"changes from {90 * DAY} to {99 * DAY}" in said(single[1])
 
 
 @pytest.mark.parametrize(("config", "days"), [("", 30), (keep("90d"), 90)])
@@ -365,7 +378,7 @@ topics = { both = { config = {
 def test_a_saved_plan_deletes_in_no_further_topic(single):
     single.produce("t", [b"a"])
     single.configure(keep("1ms"))
-    single[1].cli("plan", "--out", "saved", status=2)
+    single[1].cli("plan", "--out", "saved", "--allow-delete", status=2)
     single.produce(single.create("u"), [b"a"])
     assert 'no deleted records in topic "u"' in single[1].cli(
         "apply", "saved", status=1).stderr

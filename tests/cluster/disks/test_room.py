@@ -253,7 +253,8 @@ def test_a_deletion_frees_the_full_disks_of_all_replicas(new_cluster, remedy,
         fill(volume, but)
     wait_problem(one, "full")
     words = {"trim": ("trim", "t", "--before", "end", "--yes"),
-             "retention": ("alter", "t", "--config", "retention.ms=1d")}
+             "retention": ("alter", "t", "--config", "retention.ms=1d",
+                           "--allow-delete")}
     (told,) = rows(one, "topic", *words[remedy])
     assert told["freed_bytes"] // PIECE == 36
     until("the space is free", lambda: all(

@@ -164,7 +164,7 @@ def test_a_restored_folder_brings_no_deleted_key_back(
     cluster.produce("t", [None], key=b"gone")
     purge(cluster)
     node.cli("topic", "alter", "t", "--config", f"cleanup.policy={policy}",
-             "--server", node.bootstrap)
+             "--allow-delete", "--server", node.bootstrap)
     restart(cluster, lambda: roll_back(node, "t-0"))
     cluster.wait_in_sync("t", copies=3)
     until("the key is gone", lambda: not stored_values(node, b"gone"))

@@ -160,7 +160,7 @@ def test_the_verbs_of_the_console_warn(site, name):
 
 def test_a_command_and_a_plan_have_the_same_warnings(site):
     planned = re.findall(r"^  \^ topic t .* warning: (.*)", site.run(
-        "plan", "--config", "shorter.lua", code=2), re.M)
+        "plan", "--config", "shorter.lua", "--allow-delete", code=2), re.M)
     altered = re.findall("warning: topic t: (.*)", site.run(
         "topic", "alter", "t", "--config", "retention.ms=6m", "--partitions",
         4, "--dry-run"))
@@ -200,7 +200,7 @@ def test_the_owner_of_a_topic_gets_counts_but_no_foreign_names(site):
             assert row["denied"]
 
 
-def test_alter_asks_a_person_and_warns_a_script(bootstrap, raw, topic):
+def test_alter_needs_the_flag_to_delete_records(bootstrap, raw, topic):
     def alter(value, *flags, **how):
         told = command("topic", "alter", topic, "--server", bootstrap,
                        "--config", f"retention.ms={value}", *flags, **how)
@@ -209,15 +209,11 @@ def test_alter_asks_a_person_and_warns_a_script(bootstrap, raw, topic):
         return LOST in told.stderr, "[y/N]" in told.stderr, ms / 86400000
     calls.create(raw, topic)
     fill(raw, topic)
-    assert alter("1d", answer="", code=1) == (True, True, 7)
+    for flags, answer in ([], "y"), (["--yes"], ""), ([], None):
+        assert alter("1d", *flags, answer=answer, code=1) == (True, False, 7)
     assert alter("2w", answer="") == (False, False, 14)
     assert alter("3d", answer="") == (False, False, 3)
-    for flags, answer, asks in (([], "y", True), (["--yes"], "", False),
-                                ([], None, False)):
-        command("topic", "delete", topic, "--yes", "--server", bootstrap)
-        calls.create(raw, topic)
-        fill(raw, topic)
-        assert alter("1d", *flags, answer=answer) == (True, asks, 1)
+    assert alter("1d", "--allow-delete", answer="") == (True, False, 1)
 
 
 def test_a_trim_counts_only_its_partition(bootstrap, raw, topic):
@@ -230,15 +226,15 @@ def test_a_trim_counts_only_its_partition(bootstrap, raw, topic):
         bootstrap, answer="n", code=1).stderr
 
 
-def test_a_cluster_that_cannot_count_still_gets_a_question(start_broker):
+def test_a_cluster_that_cannot_count_needs_the_flag_too(start_broker):
     broker = start_broker()
     with Connection(broker.bootstrap) as raw:
         calls.create(raw, "t")
     with Proxy(broker.bootstrap, answers={
             "DescribeLogDirs": lambda told: told.update(Results=[])}) as proxy:
         alter = ("topic", "alter", "t", "--server", proxy.bootstrap, "--config")
-        assert "could not be checked" in command(
-            *alter, "retention.ms=1d", answer="n", code=1).stderr
+        said = command(*alter, "retention.ms=1d", "--yes", code=1).stderr
+        assert "could not be checked" in said and "--allow-delete" in said
         assert command(*alter, "retention.ms=9d", answer="n").stderr == ""
 
 

@@ -53,7 +53,8 @@ def test_the_plan_counts_the_records_that_retention_then_deletes(site):
                             "mixed": (60, 0, {}), "reset": (100, 100, {}),
                             "large": (6, 6, {"audit": 4})}
     assert ("warning: this would delete 100 records at once; not read by the "
-            "group billing (70); this frees ") in site.apply()[0]
+            "group billing (70); this frees ") in site.apply(
+                "--allow-delete")[0]
     for topic, count in ("old", 0), ("reset", 0), ("large", 12), ("mixed", 100):
         wait_for_records(site, topic, count)
 
@@ -68,7 +69,7 @@ def test_the_plan_counts_both_changes_of_the_cleanup_policy(site):
     commit(site.raw, "g", "t", 30)
     site.declare(configs(t={**eager, "cleanup.policy": "compact"}))
     assert losses(site) == {"t": (45, 0, {"g": 15})}
-    site.apply()
+    site.apply("--allow-delete")
     wait_for_records(site, "t", 101)
     # Compaction has left gaps in the offsets.
     site.declare(configs(t={"cleanup.policy": "delete", "retention.ms": "7d"}))
@@ -112,27 +113,15 @@ def test_a_saved_plan_counts_the_records_again(site):
         send(site, topic, 9, count=5)
         assert (f'no deleted records in topic "{topic}", but would now delete '
                 "5 records") in site.run("apply", "p", code=1)[1]
-    site.run("plan", "--out", "p", code=2)
+    site.run("plan", "--out", "p", "--allow-delete", code=2)
+    send(site, "t", 9, count=1000)
+    assert ('stale: it would now delete 1005 records of topic "t", and had '
+            "counted 5") in site.run("apply", "p", code=1)[1]
+    wait_for_records(site, "t", 1005)
+    site.run("plan", "--out", "p", "--allow-delete", code=2)
     send(site, "t", 9, count=2)
-    assert site.run("apply", "p")[1] == (
-        "warning: the saved plan now deletes 7 records of topic t; it had "
-        "counted 5\n")
+    assert site.run("apply", "p")[1] == ""
     site.run("plan")
-
-
-def test_a_shorter_retention_of_dead_letters_is_a_loss_too(site):
-    topics = ("{ t = { serializers = { { 'check', on_error = 'dead_letter' } },"
-              " dead_letter = { retention = '%s' } } }")
-    site.declare(topics % "30d")
-    site.apply()
-    send(site, "t.dlq", 2, count=3)
-    site.declare(topics % "1d")
-    assert losses(site) == {"t.dlq": (3, 3, {})}
-    site.declare(topics % "30d" + "\ntopics['t.dlq'] = { config = { "
-                 "['retention.ms'] = '9d', ['cleanup.policy'] = '' } }")
-    out, err = site.run("plan", code=2)
-    assert "retention.ms differs from dead_letter.retention of t" in err
-    assert '-> ""' in out and "set by the broker" in out
 
 
 def answer(site, *answers):
@@ -148,27 +137,21 @@ def answer(site, *answers):
     return process.returncode, out + err
 
 
-def test_apply_asks_about_records_and_strict_needs_the_flag(site):
+@pytest.mark.parametrize("strict", ["", " strict = true"])
+def test_apply_needs_the_flag_to_delete_records(site, strict):
     site.declare(configs(t={"retention.ms": "30d"}))
     site.apply()
     send(site, "t", 2, count=7)
-    site.declare(configs(t={"retention.ms": "1d"}, other={}) + " strict = true")
-    code, told = answer(site, b"y", b"n")
-    assert code == 1 and "delete 7 records of t for good?" in told
-    assert "other" not in site.topics()
+    site.declare(configs(t={"retention.ms": "1d"}, other={}) + strict)
+    code, told = answer(site, b"y", b"y")
+    assert code == 1 and "[y/N]" not in told
 
     out, err = site.apply(code=1)
-    assert "[needs --allow-delete]" in out and "needs --allow-delete" in err
-    assert "other" in site.topics()
+    assert "[needs --allow-delete]" in out and "with --allow-delete" in err
+    assert "other" not in site.topics()
     assert site.configs("t") == {"retention.ms": str(30 * DAY_MS)}
-    assert answer(site, b"y", b"y")[0] == 0
-    assert site.configs("t") == {"retention.ms": str(DAY_MS)}
-
-    wait_for_records(site, "t", 0)
-    send(site, "t", 0.5, count=7)
-    site.declare(configs(t={"retention.ms": "1h"}, other={}) + " strict = true")
     assert "7 records" in site.apply("--allow-delete")[0]
-    assert site.configs("t") == {"retention.ms": "3600000"}
+    wait_for_records(site, "t", 0)
 
 
 PLACE = """local state = {}

@@ -89,17 +89,15 @@ def test_a_saved_plan_deletes_only_as_its_flags_allowed(site):
     assert names(site) == ["old"]
 
 
-def test_a_saved_plan_fails_if_strict_held_back_a_change(site):
+def test_a_saved_plan_fails_if_a_change_lacks_its_flag(site):
     calls.create(site.raw, "a")
     calls.append(site.raw, "a", batch([b"x"], timestamp=1000 * (
         int(time.time()) - 7200)))
-    site.declare("{ a = { config = { ['retention.ms'] = '1h' } }, b = {} }"
-                 " strict = true")
-    for _ in ("beside another change", "alone"):
-        site.run("plan", "--out", "p", code=2)
-        assert "`tidemark plan --out` needs --allow-delete" in site.run(
-            "apply", "p", code=1)[1]
-        assert names(site) == ["a", "b"]
+    site.declare("{ a = { config = { ['retention.ms'] = '1h' } }, b = {} }")
+    site.run("plan", "--out", "p", code=2)
+    assert "`tidemark plan --out` with --allow-delete" in site.run(
+        "apply", "p", code=1)[1]
+    assert names(site) == ["a"]
     site.run("plan", "--out", "p", "--allow-delete", code=2)
     site.run("apply", "p")
     site.run("plan")

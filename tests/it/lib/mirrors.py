@@ -139,7 +139,8 @@ def compacted_pair(path, start, policy):
     put(source, "c")
     roll(source, "d")
     until(lambda: seen(source) == KEPT)
-    source.run("topic", "alter", "t", "--config", f"cleanup.policy={policy}")
+    source.run("topic", "alter", "t", "--config", f"cleanup.policy={policy}",
+               "--allow-delete")
     copy = Site(path / "copy", start, setting(source.bootstrap), **QUICK)
     until(lambda: (log_of(copy.bootstrap, "t") or [0, 0])[1] == 12)
     return source, copy

@@ -126,7 +126,8 @@ def test_refused_configs(old, start):
 
 
 def test_an_old_export_does_not_shorten_retention(old, start):
-    old.run("topic", "alter", "t", "--config", "retention.ms=1d", "--yes")
+    old.run("topic", "alter", "t", "--config", "retention.ms=1d",
+            "--allow-delete")
     config = old.run("export") + setting(old.bootstrap)
     old.run("topic", "alter", "t", "--config", "retention.ms=-1", "--yes")
     new = start("new", config)

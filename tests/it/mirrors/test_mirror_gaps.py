@@ -53,7 +53,8 @@ def test_tools_and_plugins_read_over_the_gaps(tmp_path, start_broker):
     subprocess.run([clients.PROGRAM, "log", "check", folder / "t-0"],
                    check=True)
     copy.run("mirror", "promote", "old", "--force", "--yes")
-    copy.run("topic", "alter", "t", "--config", "retention.ms=1")
+    copy.run("topic", "alter", "t", "--config", "retention.ms=1",
+             "--allow-delete")
     until(lambda: log_of(copy.bootstrap, "t") == (12, 12, []))
 
 
