@@ -58,7 +58,7 @@ static void sift_enter(struct sift *sift, struct sift_chain *chain,
                                  .context = &sift->asker->context};
     *member = policy_member(attachment, false);
     member->plugin = runner_enter(runner, call, &why);
-    if ((flags & ATTACHMENT_HAS_ON_PRODUCE) != 0) {
+    if ((flags & ATTACHMENT_RUNS_ON_PRODUCE) != 0) {
         member->hooks |= PLUGIN_BIT(PLUGIN_ON_PRODUCE);
     }
     if ((flags & ATTACHMENT_HAS_CODEC) != 0) {
