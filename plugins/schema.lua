@@ -63,7 +63,7 @@ return {
   api = 1,
   kind = "serializer",
   name = "schema",
-  version = "1.0.0",
+  version = "1.0.1",
   doc = "Refuses records that do not fit their schema in the registry",
   options = {
     subjects = { type = "string[]",
@@ -87,10 +87,11 @@ return {
     rules.checks_formats = options.check_formats
   end,
   on_produce = function(record)
+    local value = record.value -- first, so that any key can be deleted
     local key = key_subjects and record.key
     local why = key_subjects and key and check_bytes(record, key, key_subjects)
     if why then return tm.reject("key: " .. why) end
-    why = check_bytes(record, record.value, value_subjects)
+    why = check_bytes(record, value, value_subjects)
     if why then return tm.reject("value: " .. why) end
   end,
 }

@@ -208,7 +208,7 @@
 ---@field decode tidemark.Convert?
 ---Values that decode(encode(x)) must give back; checked at load.
 ---@field samples string[]?
----Whether on_produce and on_fetch also get tombstones.
+---Whether hooks may read the nil value of a tombstone.
 ---@field null_values boolean?
 ---Whether a config may attach it only to views.
 ---@field views_only boolean?

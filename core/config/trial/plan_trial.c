@@ -8,8 +8,8 @@ struct trial_plugin {
     struct look_plugin loaded;
     const struct attachment_spec *spec;
     int32_t fates[CHAIN_FATES]; /* of produced records */
-    int32_t fetch_failures;     /* that withhold no value */
-    int32_t withheld;
+    int32_t fetch_failures;
+    int32_t withheld;   /* without a failure */
     int32_t changed[2]; /* by is_fetch */
 };
 
@@ -49,8 +49,8 @@ static struct chain_member trial_member(const struct trial_plugin *plugin,
         return member;
     }
     member.hooks =
-        (flags & ATTACHMENT_HAS_ON_PRODUCE ? PLUGIN_BIT(PLUGIN_ON_PRODUCE)
-                                           : 0) |
+        (flags & ATTACHMENT_RUNS_ON_PRODUCE ? PLUGIN_BIT(PLUGIN_ON_PRODUCE)
+                                            : 0) |
         (flags & ATTACHMENT_HAS_CODEC ? PLUGIN_BIT(PLUGIN_ENCODE) : 0);
     return member;
 }
@@ -79,9 +79,8 @@ static void trial_pass(struct trial_job *job, const struct chain_result *plain,
 
         plugin->changed[is_fetch] +=
             MIN(tally->changed, plain->header.record_count);
-        plugin->withheld += tally->withheld;
-        plugin->fetch_failures +=
-            is_fetch ? MAX(tally->failures - tally->withheld, 0) : 0;
+        plugin->withheld += MAX(tally->withheld - tally->failures, 0);
+        plugin->fetch_failures += is_fetch ? tally->failures : 0;
         for (int fate = 0; !is_fetch && fate < CHAIN_FATES; fate++) {
             plugin->fates[fate] += tally->fates[fate];
         }
@@ -152,28 +151,26 @@ static void trial_warn_of_fetches(const struct trial_job *job,
                                   struct plan_item *item)
 {
     enum chain_on_error on_error = trial_member(plugin, true).on_error;
-    const char *fail = "fail at a fetch for";
+    bool passes =
+        on_error == CHAIN_ON_ERROR_PASS || on_error == CHAIN_ON_ERROR_MARK;
 
     if (plugin->withheld > 0) {
-        plan_warn(
-            job->arena, item,
-            arena_printf(job->arena,
-                         "%s, so consumers would get null: `tidemark plugin "
-                         "replay` shows why. Correct the plugin, or hide the "
-                         "fields with a view's `select` instead",
-                         trial_forecast(job, plugin, "withhold",
-                                        plugin->withheld, "value")));
+        plan_warn(job->arena, item,
+                  arena_printf(job->arena,
+                               "%s, so consumers would get the reason in their "
+                               "place: `tidemark plugin replay` shows it",
+                               trial_forecast(job, plugin, "withhold",
+                                              plugin->withheld, "value")));
     }
-    if (on_error != CHAIN_ON_ERROR_PASS && on_error != CHAIN_ON_ERROR_MARK) {
-        trial_warn(job, plugin, fail, plugin->fetch_failures, item);
-    } else if (plugin->fetch_failures > 0) {
+    if (plugin->fetch_failures > 0) {
         plan_warn(
             job->arena, item,
             arena_printf(job->arena,
-                         "%s, so readers would get them unmasked: `tidemark "
-                         "plugin replay` shows why. Correct the plugin",
-                         trial_forecast(job, plugin, fail,
-                                        plugin->fetch_failures, "record")));
+                         "%s, so readers would %s: `tidemark plugin replay` "
+                         "shows why. Correct the plugin",
+                         trial_forecast(job, plugin, "fail at a fetch for",
+                                        plugin->fetch_failures, "record"),
+                         passes ? "get them unmasked" : "wait there"));
     }
 }
 

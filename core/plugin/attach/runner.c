@@ -14,6 +14,8 @@
 
 #include <pthread.h>
 
+enum { RUNNER_STOPS = 16, RUNNER_OVERRUN_PAUSE_MS = 5000 };
+
 /* A recent reason of failures, for the table plugin_errors. */
 struct runner_reason {
     uint64_t hash;
@@ -42,6 +44,7 @@ struct runner {
     struct runner_mishaps mishaps[RUNNER_MISHAPS];
     struct runner_reader reader;
     int64_t reader_logged_ms;
+    struct runner_stop stops[RUNNER_STOPS]; /* by partition, modulo */
     struct why last_failure;
     bool is_failing; /* for all records of its last call */
     struct trace_gate gate;
@@ -342,6 +345,33 @@ int64_t runner_withheld_at_ms(const struct runner *runner)
     return atomic_load(&runner->withheld_at_ms);
 }
 
+struct runner_stop runner_last_stop(struct runner *runner)
+{
+    struct runner_stop last = {0};
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    for (size_t i = 0; i < RUNNER_STOPS; i++) {
+        if (runner->stops[i].last_ms > last.last_ms) {
+            last = runner->stops[i];
+        }
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return last;
+}
+
+bool runner_has_overrun(struct runner *runner, int32_t partition,
+                        int64_t offset, int64_t now_ms)
+{
+    struct runner_stop stop;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    stop = runner->stops[(uint32_t)partition % RUNNER_STOPS];
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return stop.is_overrun && stop.partition == partition &&
+           stop.offset == offset &&
+           now_ms - stop.last_ms < RUNNER_OVERRUN_PAUSE_MS;
+}
+
 void runner_note_mishap(struct runner *runner, enum runner_mishap mishap,
                         int32_t records, int64_t now_ms)
 {
@@ -408,6 +438,11 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     must(pthread_mutex_lock(&runner->lock) == 0);
     if (!call->is_partial) {
         runner_remember(runner, call);
+    }
+    if (call->stop.is_set) {
+        runner->stops[(uint32_t)call->partition % RUNNER_STOPS] =
+            (struct runner_stop){call->partition, call->stop.offset,
+                                 call->now_ms, call->timed_out};
     }
     if (runner->attachment.mode == ATTACHMENT_SHADOW) {
         runner_charge(runner, call);

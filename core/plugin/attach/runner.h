@@ -9,7 +9,7 @@
 #include "plugin/attach/advice_core.h"
 #include "plugin/attach/breaker_core.h"
 #include "plugin/attach/plugin_errors.h"
-#include "plugin/host/plugin.h"
+#include "plugin/host/chain.h"
 
 struct runner;
 struct router_batch; /* plugin/host/router.h */
@@ -61,9 +61,10 @@ struct runner_call {
     int64_t cpu_ns;   /* serializers only: its part of its chain's time */
     int32_t failures; /* errors; a verdict is not one */
     int32_t withheld; /* values; they do not count for the breaker */
-    bool timed_out;   /* or ran out of memory */
-    bool is_partial;  /* a turn of a batch, whose last turn reports for all */
-    bool ran_away;    /* it counts for the breaker (struct plugin_overruns) */
+    struct chain_stop stop;
+    bool timed_out;  /* or ran out of memory */
+    bool is_partial; /* a turn of a batch, whose last turn reports for all */
+    bool ran_away;   /* it counts for the breaker (struct plugin_overruns) */
     const char *message;                 /* of the first failure */
     const struct message_group *reasons; /* NULL: no record has failed */
 
@@ -95,6 +96,22 @@ bool runner_may_log(struct runner *runner, int64_t now_ms);
 int64_t runner_tries_at_ms(struct runner *runner);
 /* Any thread. When the running plugin last withheld a value; 0: never. */
 int64_t runner_withheld_at_ms(const struct runner *runner);
+
+/* The last record at which a failure of the plugin has made a reader wait. */
+struct runner_stop {
+    int32_t partition;
+    int64_t offset;
+    int64_t last_ms; /* monotonic; 0: there is none */
+    bool is_overrun; /* of time or memory */
+};
+
+/* Any thread. */
+struct runner_stop runner_last_stop(struct runner *runner);
+/* Any thread. Whether the plugin has just run out of time or memory for this
+ * record. Its waiting readers must not keep the threads busy with it. */
+bool runner_has_overrun(struct runner *runner, int32_t partition,
+                        int64_t offset, int64_t now_ms);
+
 /* Records that a plugin has not handled. */
 enum runner_mishap {
     RUNNER_MISPLACED, /* they stayed in their client's partition */
@@ -167,7 +184,7 @@ enum runner_counter {
     RUNNER_DISAGREED,     /* records that a shadow would treat differently */
     RUNNER_SKIPPED,       /* records that a shadow had no time for */
     RUNNER_ZERO_INDEX,    /* records for which a partitioner read all[0] */
-    RUNNER_WITHHELD,      /* values; see plugin/host/withheld_core.h */
+    RUNNER_WITHHELD,      /* values that a reader did not get */
     RUNNER_COUNTERS,
 };
 

@@ -4,8 +4,6 @@
  * and changes. The new batch is built once, at the end. */
 #include "plugin/host/chain_private.h"
 
-#include "plugin/host/withheld_core.h"
-
 const char *chain_fate_name(enum chain_fate fate)
 {
     static const char *const names[CHAIN_FATES] = {[CHAIN_KEEP] = "keep",
@@ -62,8 +60,9 @@ static void chain_add_records(const struct chain_run *run,
     for (int32_t i = 0; i < run->end && record_iter_next(&iter, &sent); i++) {
         struct record *changed = run->changes == NULL ? NULL : run->changes[i];
 
-        if (run->input->is_for_copy && changed != NULL) {
-            withheld_clarify(&sent, changed, run->arena);
+        if (changed != NULL && run->withheld != NULL &&
+            str_is_null(changed->value)) {
+            changed->value = run->withheld[i];
         }
         if (i >= run->first) {
             chain_add_record(builder, header, changed == NULL ? &sent : changed,
@@ -152,6 +151,22 @@ static enum err chain_run_step(struct chain_run *run, struct why *why)
                : chain_pass_run(run, member, hook, why);
 }
 
+/* Counts the records below first_offset, but never the last record. */
+static int32_t chain_count_early(const struct chain_input *input)
+{
+    int64_t first = input->first_offset - input->header->base_offset;
+    struct record_iter iter;
+    struct record record;
+    int32_t count = 0;
+
+    record_iter_init(&iter, input->header, input->payload);
+    while (count + 1 < input->header->record_count &&
+           record_iter_next(&iter, &record) && record.offset_delta < first) {
+        count++;
+    }
+    return count;
+}
+
 static enum err chain_run_steps(struct chain_run *run, struct chain_result *out,
                                 struct why *why)
 {
@@ -179,23 +194,9 @@ static enum err chain_run_steps(struct chain_run *run, struct chain_result *out,
     }
     /* The hooks have not seen the records that were cut off. */
     is_changed |= run->end - run->first < count;
-    return err || !is_changed ? err : chain_rebuild(run, out, why);
-}
-
-/* Counts the records below first_offset, but never the last record. */
-static int32_t chain_count_early(const struct chain_input *input)
-{
-    int64_t first = input->first_offset - input->header->base_offset;
-    struct record_iter iter;
-    struct record record;
-    int32_t count = 0;
-
-    record_iter_init(&iter, input->header, input->payload);
-    while (count + 1 < input->header->record_count &&
-           record_iter_next(&iter, &record) && record.offset_delta < first) {
-        count++;
-    }
-    return count;
+    out->is_stopped = run->is_stopped && run->end <= chain_count_early(input);
+    return err || !is_changed || out->is_stopped ? err
+                                                 : chain_rebuild(run, out, why);
 }
 
 /* first: the index of the first record for the hooks. */
@@ -248,12 +249,15 @@ enum err chain_fetch(const struct chain_input *input, struct arena *arena,
                      struct chain_result *out, struct why *why)
 {
     enum err err = chain_start(input, true, 0, arena, out, why);
+    bool gives_nothing =
+        out->is_stopped ||
+        (out->header.record_count < input->header->record_count &&
+         batch_last_offset(&out->header) < input->first_offset);
+    int32_t early = gives_nothing ? chain_count_early(input) : 0;
 
-    /* Only a slow hook skips records, so the results of others do not depend on
-     * where the reader begins. */
-    if (err || out->header.record_count == input->header->record_count ||
-        batch_last_offset(&out->header) >= input->first_offset) {
-        return err;
-    }
-    return chain_start(input, true, chain_count_early(input), arena, out, why);
+    /* Only a hook that is slow or fails skips the earlier records, so the
+     * results of others do not depend on where the reader begins. */
+    return err || early == 0 || !input->may_cut
+               ? err
+               : chain_start(input, true, early, arena, out, why);
 }

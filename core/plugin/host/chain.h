@@ -4,8 +4,11 @@
  *   fetch     decode() right to left, then on_fetch() right to left
  *
  * A record leaves the chain when it is dropped, diverted or rejected; a marked
- * record goes on. Null values skip encode() and decode(), and skip the other
- * hooks unless the plugin says null_values = true. Control batches pass.
+ * record goes on. Control batches pass.
+ *
+ * Tombstones skip encode() and decode(). Unless the plugin says null_values =
+ * true, its other hooks are only probed with them: a call that reads or
+ * replaces the value ends there, and the tombstone passes.
  *
  * A record that exceeds time or memory fails alone (plugin_loop()). When a hook
  * has used up its time for the batch, a produce pauses, and a fetch cuts the
@@ -24,9 +27,12 @@ enum { CHAIN_REASON_BYTES_MAX = MESSAGE_BYTES_MAX };
  *
  *   on_produce   reject, dead_letter, drop, mark, pass
  *   encode       reject, dead_letter, drop
- *   on_fetch     null (no value; a mark is the only header), mark, pass
- *   decode       mark (the reader gets the stored bytes), null
+ *   on_fetch     stop, withhold, mark, pass
+ *   decode       stop, mark (the reader gets the stored bytes)
  *
+ * stop ends the batch before the record. Without chain_input.may_stop, the next
+ * word of the row takes its place. withhold makes a mark the only header, and
+ * its text the value: null would look like a tombstone.
  * dead_letter, drop and mark also replace the verdict tm.reject(). */
 enum chain_on_error {
     CHAIN_ON_ERROR_DEFAULT,
@@ -35,20 +41,28 @@ enum chain_on_error {
     CHAIN_ON_ERROR_DROP,
     CHAIN_ON_ERROR_MARK,
     CHAIN_ON_ERROR_PASS,
-    CHAIN_ON_ERROR_NULL,
+    CHAIN_ON_ERROR_WITHHOLD,
+    CHAIN_ON_ERROR_STOP,
+};
+
+/* The record at which a reader has to wait. */
+struct chain_stop {
+    bool is_set;
+    int64_t offset;
 };
 
 /* What one member did with one batch. */
 struct chain_tally {
     int32_t records; /* calls of its hooks */
     int32_t changed;
-    int32_t withheld;           /* see withheld_core.h; not in `changed` */
+    int32_t withheld;           /* values; not in `changed` */
     int32_t fates[CHAIN_FATES]; /* after on_error */
     int32_t failures;           /* errors of the script; verdicts are not */
     struct plugin_overruns overruns;
     int32_t failed_record;         /* the first failure ... */
     struct str failure;            /* ... and its reason; null: none */
     struct message_group *reasons; /* of all failures */
+    struct chain_stop stop;        /* at a failure of this member */
     int64_t cpu_ns;
 };
 
@@ -78,12 +92,12 @@ struct chain_verdict {
     struct str reason;
 };
 
-/* Why a view cannot decide about a record. */
+/* Why a fetch cannot get past a record. */
 enum chain_halt {
     CHAIN_HALT_NONE,
     CHAIN_HALT_ABSENT,  /* a plugin is disabled or not loaded */
     CHAIN_HALT_OVERRUN, /* it ran out of time or memory: try again */
-    CHAIN_HALT_FAILED,  /* it failed, and the view stops at errors */
+    CHAIN_HALT_FAILED,  /* it failed, and the reader stops at errors */
 };
 
 /* A batch on its way to the reader of a view, through one or more chains.
@@ -97,7 +111,7 @@ struct chain_view {
     enum chain_halt halt; /* ... for this reason */
     int64_t last_try_offset; /* an overrun up to this record is a failure */
     bool stops_on_error;     /* a failure halts the batch too */
-    /* For a pipeline's source: on_error decides, and only overruns halt. */
+    /* For a topic in the place of a view: on_error decides about failures. */
     bool keeps_failures;
 };
 
@@ -111,13 +125,15 @@ struct chain_input {
     size_t record_bytes_max; /* a hook cannot grow a record beyond this */
     size_t bytes_max;        /* of all records that one hook rewrites */
     bool wants_plain_values; /* see struct chain_result */
-    bool is_for_copy;        /* the reader needs withheld_clarify() */
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
     /* Without may_pause or may_cut, the rest of a very slow batch fails. */
     bool may_pause; /* see chain_resume() */
     /* After a slow hook, the result lacks some records at its end, and may lack
      * those below first_offset; it has at least one. Without a view only. */
     bool may_cut;
+    /* A reader can wait at a record from first_offset on. Without may_cut and
+     * without a view, it then gets nothing of the batch. */
+    bool may_stop;
     int64_t first_offset;
 };
 
@@ -125,6 +141,8 @@ struct chain_run;
 
 struct chain_result {
     struct chain_run *paused; /* if not NULL, the rest is not valid yet */
+    /* Without a view: the reader must wait, and gets no batch. */
+    bool is_stopped;
     const struct chain_verdict *verdicts; /* one for each record */
     int32_t fates[CHAIN_FATES];           /* how many records have each */
     /* Null if no record changed. Otherwise a sealed, uncompressed batch with

@@ -47,7 +47,8 @@ static bool chain_pass_next(struct chain_pass *pass)
         }
         if (verdict->fate > CHAIN_MARKED || pass->at < run->first ||
             (view != NULL && view->is_hidden[pass->at]) ||
-            (str_is_null(pass->record.value) && !pass->takes_null_values)) {
+            (str_is_null(pass->record.value) && !pass->takes_null_values &&
+             !pass->probes_tombstones)) {
             continue;
         }
         if (verdict->is_failure && verdict->hook == PLUGIN_DECODE) {
@@ -60,6 +61,18 @@ static bool chain_pass_next(struct chain_pass *pass)
         return true;
     }
     return false;
+}
+
+static bool chain_pass_is_probe(const struct chain_pass *pass)
+{
+    return pass->probes_tombstones && str_is_null(pass->record.value);
+}
+
+/* Lets the current tombstone pass as if the hook had not been called. */
+static void chain_pass_discard(struct chain_pass *pass)
+{
+    pass->member->tally.records--;
+    pass->is_pending = false;
 }
 
 /* Pushes the hook's first argument. */
@@ -78,6 +91,7 @@ static void chain_pass_push_record(lua_State *lua,
         .timestamp = record_timestamp(input->header, &pass->record),
         .stored_in = pass->run->is_fetch ? input->header : NULL,
         .partition = input->partition,
+        .is_probe = chain_pass_is_probe(pass),
         .is_there = true};
     lua_rawgeti(lua, LUA_REGISTRYINDEX, plugin->record_ref);
 }
@@ -101,11 +115,27 @@ static int chain_pass_call(lua_State *lua)
         lua_pushvalue(lua, 2);
         lua_call(lua, 2, 2);
         chain_answer_read(pass, &answer);
-        plugin_check_verdict(pass->member->plugin, answer.fate != CHAIN_KEEP);
-        chain_verdict_apply(pass, &answer);
+        if (chain_pass_is_probe(pass) &&
+            (pass->member->plugin->record->needs_value ||
+             !str_is_null(answer.record.value))) {
+            chain_pass_discard(pass);
+        } else {
+            plugin_check_verdict(pass->member->plugin,
+                                 answer.fate != CHAIN_KEEP);
+            chain_verdict_apply(pass, &answer);
+        }
         lua_settop(lua, 2);
     }
     return 0;
+}
+
+/* Whether the error of a probe lets its tombstone pass. A topic's readers must
+ * not wait at stored tombstones that lack what other records have. */
+static bool chain_pass_excuses(const struct chain_pass *pass)
+{
+    return chain_pass_is_probe(pass) &&
+           (pass->member->plugin->record->needs_value ||
+            (pass->run->is_fetch && !pass->member->may_hide));
 }
 
 static bool chain_pass_fail(void *arg, struct str reason, bool is_overrun)
@@ -117,6 +147,8 @@ static bool chain_pass_fail(void *arg, struct str reason, bool is_overrun)
     }
     if (is_overrun || pass->is_crowded) {
         chain_verdict_overrun(pass, reason);
+    } else if (chain_pass_excuses(pass)) {
+        chain_pass_discard(pass);
     } else {
         chain_verdict_fail(pass, reason);
     }
@@ -152,6 +184,8 @@ static void chain_pass_take_turn(struct chain_pass *pass)
     pass->takes_null_values =
         !chain_pass_is_codec(pass) &&
         plugin_program_manifest(plugin->program)->takes_null_values;
+    pass->probes_tombstones =
+        !chain_pass_is_codec(pass) && !pass->takes_null_values;
     pass->turn_ns =
         loop.takes_turns
             ? plugin_allowance(plugin, input->header->record_count, loop.bytes)
@@ -161,7 +195,8 @@ static void chain_pass_take_turn(struct chain_pass *pass)
     if (!plugin_loop(plugin, &loop)) {
         chain_pass_fail_rest(pass, str_of(loop.why.text), true);
     } else if (loop.used_ns >= pass->turn_ns && run->may_cut) {
-        run->end = pass->at + 1;
+        run->is_stopped &= run->end <= pass->at + 1;
+        run->end = MIN(run->end, pass->at + 1);
     } else {
         pass->is_paused = loop.used_ns >= pass->turn_ns;
     }

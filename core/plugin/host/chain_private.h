@@ -10,6 +10,7 @@ struct chain_pass {
     struct chain_member *member;
     enum plugin_hook hook;
     bool takes_null_values;
+    bool probes_tombstones; /* see chain.h */
     struct record_iter iter;
     int32_t at;           /* the index of the current record ... */
     struct record record; /* ... as earlier hooks left it */
@@ -30,11 +31,15 @@ struct chain_run {
     struct chain_verdict *verdicts;
     /* For each record its new form, or NULL. Allocated at the first change. */
     struct record **changes;
+    /* Likewise the text that replaces a withheld value at the end. Until then
+     * the value is null, so that later hooks do not fail for that text. */
+    struct str *withheld;
     struct message_store reasons;
     size_t rewritten_bytes; /* the most that one pass rewrote */
     bool may_cut;
-    int32_t first; /* the result has the records from this index ... */
-    int32_t end;   /* ... up to this one */
+    int32_t first;   /* the result has the records from this index ... */
+    int32_t end;     /* ... up to this one */
+    bool is_stopped; /* by a failure, and not by a slow hook */
     /* Each member has a step for the first hook, then each for the second. */
     int32_t step;
     struct chain_pass pass;
@@ -66,7 +71,8 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason);
 /* The same for a record that ran out of time or memory. A view tries it again.
  */
 void chain_verdict_overrun(struct chain_pass *pass, struct str reason);
-/* The member's on_error, or the hook's default if it does not fit the hook. */
+/* The member's on_error for the current record, or the hook's default if it
+ * does not fit the hook. */
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass);
 
 #endif

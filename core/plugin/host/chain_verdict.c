@@ -3,7 +3,6 @@
 
 #include "plugin/host/plugin_private.h"
 #include "plugin/host/reason_core.h"
-#include "plugin/host/withheld_core.h"
 #include "wire/record_edit.h"
 
 static bool chain_verdict_hides_failures(const struct chain_pass *pass)
@@ -11,6 +10,23 @@ static bool chain_verdict_hides_failures(const struct chain_pass *pass)
     const struct chain_view *view = pass->run->input->view;
 
     return view != NULL && !view->keeps_failures;
+}
+
+static int64_t chain_verdict_offset(const struct chain_pass *pass)
+{
+    return pass->run->input->header->base_offset + pass->record.offset_delta;
+}
+
+/* Readers discard the records below their offset, so they never wait there. */
+static bool chain_verdict_may_stop(const struct chain_pass *pass)
+{
+    const struct chain_input *input = pass->run->input;
+    const struct chain_member *member = pass->member;
+
+    return input->may_stop && !member->is_shadow &&
+           chain_verdict_offset(pass) >= input->first_offset &&
+           (member->on_error != CHAIN_ON_ERROR_WITHHOLD ||
+            member->plugin == NULL);
 }
 
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
@@ -23,11 +39,14 @@ enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
     if (chain_verdict_hides_failures(pass)) {
         return CHAIN_ON_ERROR_DROP;
     }
+    if (pass->run->is_fetch && !keeps && chain_verdict_may_stop(pass)) {
+        return CHAIN_ON_ERROR_STOP;
+    }
     if (pass->hook == PLUGIN_DECODE) {
-        return given == CHAIN_ON_ERROR_NULL ? given : CHAIN_ON_ERROR_MARK;
+        return CHAIN_ON_ERROR_MARK;
     }
     if (pass->hook == PLUGIN_ON_FETCH) {
-        return keeps ? given : CHAIN_ON_ERROR_NULL;
+        return keeps ? given : CHAIN_ON_ERROR_WITHHOLD;
     }
     return removes || (keeps && pass->hook == PLUGIN_ON_PRODUCE)
                ? given
@@ -42,7 +61,8 @@ static enum chain_fate chain_verdict_fate_of(enum chain_on_error policy)
         [CHAIN_ON_ERROR_DROP] = CHAIN_DROP,
         [CHAIN_ON_ERROR_MARK] = CHAIN_MARKED,
         [CHAIN_ON_ERROR_PASS] = CHAIN_KEEP,
-        [CHAIN_ON_ERROR_NULL] = CHAIN_MARKED};
+        [CHAIN_ON_ERROR_WITHHOLD] = CHAIN_MARKED,
+        [CHAIN_ON_ERROR_STOP] = CHAIN_KEEP};
 
     return fates[policy];
 }
@@ -81,8 +101,8 @@ static struct str chain_verdict_mark_text(const struct chain_pass *pass,
     if (!is_failure || !pass->run->is_fetch) {
         return reason;
     }
-    return pass->hook == PLUGIN_DECODE ? STR_LIT(WITHHELD_BY_DECODE)
-                                       : STR_LIT(WITHHELD_BY_ON_FETCH);
+    return pass->hook == PLUGIN_DECODE ? STR_LIT(REASON_DECODE_FAILED)
+                                       : STR_LIT(REASON_ON_FETCH_FAILED);
 }
 
 static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
@@ -129,9 +149,39 @@ static void chain_verdict_halt(struct chain_pass *pass, enum chain_halt halt)
     pass->is_pending = false;
 }
 
-static int64_t chain_verdict_offset(const struct chain_pass *pass)
+/* Notes the text that readers get for the current value, if there is one. */
+static void chain_verdict_withhold(struct chain_pass *pass, struct str text)
 {
-    return pass->run->input->header->base_offset + pass->record.offset_delta;
+    struct chain_run *run = pass->run;
+
+    if (str_is_null(pass->record.value)) {
+        return;
+    }
+    pass->member->tally.withheld++;
+    if (pass->member->is_shadow) {
+        return;
+    }
+    if (run->withheld == NULL) {
+        run->withheld =
+            arena_array(run->arena, (size_t)run->input->header->record_count,
+                        sizeof(*run->withheld));
+    }
+    run->withheld[pass->at] = arena_str(run->arena, text);
+}
+
+/* Makes the reader wait at the current record, for which a hook has failed. */
+static void chain_verdict_stop(struct chain_pass *pass)
+{
+    struct chain_run *run = pass->run;
+
+    pass->member->tally.stop =
+        (struct chain_stop){true, chain_verdict_offset(pass)};
+    if (run->input->view != NULL) {
+        chain_verdict_halt(pass, CHAIN_HALT_FAILED);
+    } else {
+        run->end = run->may_cut ? pass->at : 0;
+        run->is_stopped = true;
+    }
 }
 
 void chain_verdict_fail(struct chain_pass *pass, struct str reason)
@@ -156,8 +206,12 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
                                         : -1});
     }
     pass->is_pending = false;
-    if (policy == CHAIN_ON_ERROR_NULL) {
-        tally->withheld += !str_is_null(pass->record.value);
+    if (policy == CHAIN_ON_ERROR_STOP) {
+        chain_verdict_stop(pass);
+        return;
+    }
+    if (policy == CHAIN_ON_ERROR_WITHHOLD) {
+        chain_verdict_withhold(pass, STR_LIT(REASON_ON_FETCH_FAILED));
         pass->record.value = STR_NULL;
         pass->record.headers.len = 0; /* the plugin may have to mask them */
         pass->record.headers_count = 0;
@@ -167,7 +221,7 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
     }
     chain_verdict_set(pass, chain_verdict_fate_of(policy), reason, true);
     if (view != NULL && view->stops_on_error) {
-        chain_verdict_halt(pass, CHAIN_HALT_FAILED);
+        chain_verdict_stop(pass);
     }
 }
 
@@ -221,12 +275,35 @@ static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
     }
 }
 
+/* A mask such as redact answers with null and a new mark if it cannot read a
+ * value. Returns that mark's text, or else null. A view or a queue takes it as
+ * the plugin's error. MAY_LJMP. */
+static struct str chain_verdict_find_withheld(const struct chain_pass *pass,
+                                              const struct record *next)
+{
+    struct plugin *plugin = pass->member->plugin;
+    struct str text = pass->run->is_fetch && str_is_null(next->value) &&
+                              !str_is_null(pass->record.value) &&
+                              !str_eq(pass->record.headers, next->headers)
+                          ? reason_last_mark(next)
+                          : STR_NULL;
+
+    if (!str_is_null(text) && chain_verdict_hides_failures(pass)) {
+        /* chain_verdict_fail() counts it for a topic's plugin. */
+        pass->member->tally.withheld += pass->member->may_hide;
+        plugin_refuse(plugin, pass->hook,
+                      lua_pushlstring(plugin->vm.lua, text.ptr, text.len));
+    }
+    return text;
+}
+
 static void chain_verdict_replace(struct chain_pass *pass,
                                   const struct record *next)
 {
     struct record *record = &pass->record;
     const struct record before = *record;
     struct arena *arena = pass->run->arena;
+    struct str withheld = chain_verdict_find_withheld(pass, next);
     bool same_key = chain_verdict_is_same(record->key, next->key);
     bool same_value = chain_verdict_is_same(record->value, next->value);
     bool same_headers = chain_verdict_is_same(record->headers, next->headers);
@@ -241,9 +318,8 @@ static void chain_verdict_replace(struct chain_pass *pass,
             "changed the key: attach the plugin with allow_key_change = true");
     }
     chain_verdict_check_size(pass, plugin_record_size(next));
-    if (pass->run->is_fetch &&
-        !str_is_null(withheld_find_reason(record, next))) {
-        pass->member->tally.withheld++;
+    if (!str_is_null(withheld)) {
+        chain_verdict_withhold(pass, withheld);
     } else {
         pass->member->tally.changed++;
     }
@@ -262,31 +338,11 @@ static void chain_verdict_replace(struct chain_pass *pass,
     chain_verdict_save(pass);
 }
 
-/* A plugin such as redact reports a failure with a null value and a mark. To
- * the reader of a view that would look like a tombstone. Raises the mark's text
- * as the plugin's error. MAY_LJMP. */
-static void chain_verdict_check_withheld(const struct chain_pass *pass,
-                                         const struct record *next)
-{
-    struct plugin *plugin = pass->member->plugin;
-    struct str reason = withheld_find_reason(&pass->record, next);
-
-    if (!str_is_null(reason)) {
-        /* chain_verdict_fail() counts it for a topic's plugin. */
-        pass->member->tally.withheld += pass->member->may_hide;
-        plugin_refuse(plugin, pass->hook,
-                      lua_pushlstring(plugin->vm.lua, reason.ptr, reason.len));
-    }
-}
-
 void chain_verdict_apply(struct chain_pass *pass,
                          const struct chain_answer *answer)
 {
     enum chain_fate fate = answer->fate;
 
-    if (fate == CHAIN_KEEP && chain_verdict_hides_failures(pass)) {
-        chain_verdict_check_withheld(pass, &answer->record);
-    }
     if (fate == CHAIN_KEEP) {
         chain_verdict_replace(pass, &answer->record);
     } else if (fate == CHAIN_REJECT &&

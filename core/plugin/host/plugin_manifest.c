@@ -60,7 +60,7 @@ const struct manifest_key manifest_keys[] = {
      "Values that decode(encode(x)) must give back; checked at load.",
      PLUGIN_SERIALIZER},
     {"null_values", "boolean", "boolean?",
-     "Whether on_produce and on_fetch also get tombstones.", PLUGIN_SERIALIZER},
+     "Whether hooks may read the nil value of a tombstone.", PLUGIN_SERIALIZER},
     {"views_only", "boolean", "boolean?",
      "Whether a config may attach it only to views.", PLUGIN_SERIALIZER},
     {"hides", NULL, "string[]|true|nil",

@@ -89,6 +89,18 @@ static struct plugin_record *plugin_record_check(lua_State *lua)
     return plugin_record_present(lua, it);
 }
 
+/* Precedes each read of the value. A script that expects a value ends here for
+ * a tombstone, before it can count or log a bad record. MAY_LJMP. */
+static struct plugin_record *plugin_record_touch(lua_State *lua,
+                                                 struct plugin_record *it)
+{
+    if (it->is_probe) {
+        it->needs_value = true;
+        luaL_error(lua, "a tombstone has no value");
+    }
+    return it;
+}
+
 static void plugin_push_str(lua_State *lua, struct str s)
 {
     if (str_is_null(s)) {
@@ -145,6 +157,10 @@ static void plugin_push_field(lua_State *lua, struct plugin_record *it,
     const struct record *record = &it->record;
     size_t bytes;
 
+    if (field == FIELD_VALUE || field == FIELD_SIZE ||
+        field == FIELD_VALUE_SIZE || field == FIELD_VALUE_IS_UTF8) {
+        (void)plugin_record_touch(lua, it);
+    }
     switch (field) {
     case FIELD_KEY:
         tm_host_of(lua)->schemas.last_part = SCHEMA_KEY;
@@ -321,7 +337,8 @@ static int plugin_record_json_of(lua_State *lua, struct str text)
 /* Returns the value as it was before a codec's encode(). MAY_LJMP. */
 static struct str plugin_record_plain_value(lua_State *lua)
 {
-    const struct plugin_record *it = plugin_record_check(lua);
+    const struct plugin_record *it =
+        plugin_record_touch(lua, plugin_record_check(lua));
 
     return it->plain_value != NULL ? *it->plain_value : it->record.value;
 }
@@ -369,7 +386,8 @@ static int plugin_record_opaque_depth(lua_State *lua)
 /* tm_schema_read() for the plain value. MAY_LJMP. */
 static struct str plugin_record_read_value(lua_State *lua, bool is_by_path)
 {
-    const struct plugin_record *it = plugin_record_check(lua);
+    const struct plugin_record *it =
+        plugin_record_touch(lua, plugin_record_check(lua));
     const struct record record = {
         .value = it->plain_value != NULL ? *it->plain_value : it->record.value,
         .headers = it->record.headers};
@@ -473,7 +491,8 @@ static int plugin_record_header_list(lua_State *lua)
  * the value is too short. MAY_LJMP. */
 static const uint8_t *plugin_record_bytes(lua_State *lua, size_t count)
 {
-    const struct record *record = &plugin_record_check(lua)->record;
+    const struct record *record =
+        &plugin_record_touch(lua, plugin_record_check(lua))->record;
     lua_Integer at = luaL_checkinteger(lua, 2);
 
     luaL_argcheck(lua, at >= 1, 2, "positions count from 1");

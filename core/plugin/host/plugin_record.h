@@ -26,6 +26,8 @@ struct plugin_record {
     bool is_there;
     bool was_read; /* the script has learned more than the key from it */
     bool was_partition_read;
+    bool is_probe;    /* a tombstone for a script that expects a value ... */
+    bool needs_value; /* ... which has tried to read it */
 };
 
 struct plugin_record_field {

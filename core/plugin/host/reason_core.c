@@ -192,3 +192,38 @@ void reason_hide(const struct record *whole, struct record *masked,
     map_fini(&lost);
     arena_reset(&counts);
 }
+
+struct str reason_last_mark(const struct record *record)
+{
+    struct str mark = STR_NULL;
+    struct record_header header;
+    struct reader in;
+
+    reader_init(&in, record->headers.ptr, record->headers.len);
+    for (int32_t i = 0;
+         i < record->headers_count && record_header_next(&in, &header); i++) {
+        if (str_eq(header.key, STR_LIT(CHAIN_MARK))) {
+            mark = str_is_null(header.value) ? STR_LIT("") : header.value;
+        }
+    }
+    return mark;
+}
+
+bool reason_is_withheld(const struct record *record)
+{
+    struct str mark = reason_last_mark(record);
+
+    return !str_is_null(mark) && !str_is_null(record->value) &&
+           str_eq(mark, record->value);
+}
+
+bool reason_is_old_null(const struct record *record)
+{
+    struct str redact = STR_LIT("cannot redact the value: ");
+    struct str mark =
+        str_is_null(record->value) ? reason_last_mark(record) : STR_NULL;
+
+    return str_eq(mark, STR_LIT(REASON_DECODE_FAILED)) ||
+           str_eq(mark, STR_LIT(REASON_ON_FETCH_FAILED)) ||
+           str_eq(str_sub(mark.ptr, MIN(mark.len, redact.len)), redact);
+}

@@ -16,6 +16,7 @@ static enum err render_one(struct render *render, struct str stored,
                            const struct batch_header *header,
                            struct arena *arena, struct str *out)
 {
+    bool is_replay = !str_is_null(render->replay.mask);
     struct render_chain chain = {.plugins = render->plugins,
                                  .context = &render->context,
                                  .partition = render->partition,
@@ -26,9 +27,8 @@ static enum err render_one(struct render *render, struct str stored,
                                 .header = header,
                                 .context = &render->context,
                                 .partition = render->partition,
-                                .is_for_copy = render->is_for_mirror,
-                                .may_cut = !render->is_for_mirror &&
-                                           str_is_null(render->replay.mask),
+                                .may_cut = !render->is_for_mirror && !is_replay,
+                                .may_stop = !is_replay,
                                 .first_offset = render->first_offset};
     enum err err;
 
@@ -46,10 +46,13 @@ static enum err render_one(struct render *render, struct str stored,
         render->absent = chain.absent;
     }
     input.members_count = chain.count;
-    err =
-        str_is_null(render->replay.mask)
-            ? render_batch(stored, &input, arena, out)
-            : render_replay_batch(&render->replay, stored, &input, arena, out);
+    if (!is_replay) {
+        err = render_batch(stored, &input, arena, out);
+    } else if (str_is_null(chain.absent)) {
+        err = render_replay_batch(&render->replay, stored, &input, arena, out);
+    } else {
+        err = ERR_POLICY_VIOLATION;
+    }
     for (int32_t i = 0; render->is_for_mirror && i < chain.count; i++) {
         struct chain_member *member = &chain.members[i];
 
@@ -120,6 +123,20 @@ static bool render_next(struct render *render, struct str *rest,
     return is_done;
 }
 
+/* Whether the reader waits at a record for which a plugin has just overrun. */
+static bool render_must_pause(const struct render *render)
+{
+    const struct plugin_set *plugins = render->plugins;
+
+    for (int32_t i = 0; i < plugins->lineup->count; i++) {
+        if (runner_has_overrun(plugins->items[i], render->partition,
+                               render->first_offset, render->now_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool render_has_memory(struct budget *budget)
 {
     if (!budget_take_large(budget, 1)) {
@@ -140,7 +157,9 @@ void render_run(struct render *render)
     if (!render_has_memory(arena.budget)) {
         return;
     }
-    render->err = render_read(*render->range, &arena, &rest);
+    render->err = render_must_pause(render)
+                      ? ERR_POLICY_VIOLATION
+                      : render_read(*render->range, &arena, &rest);
     writer_init(&out, &arena, rest.len);
     goes_on = !render->err;
     while (goes_on) {

@@ -4,7 +4,8 @@
  *
  * It renders from the start of a range, and stops early at a limit of bytes,
  * memory or time; for a slow hook, even inside a batch. The consumer's next
- * fetch continues there. */
+ * fetch continues there. It also stops before a record that a plugin fails for,
+ * and the consumer waits there. */
 #ifndef ROUTE_RENDER_H
 #define ROUTE_RENDER_H
 
@@ -31,7 +32,7 @@ struct render {
     struct render_replay replay;
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
-    bool is_for_mirror;  /* a mirror would keep a null value for good */
+    bool is_for_mirror;  /* it gets only whole batches */
     int64_t now_ms;      /* monotonic */
     struct arena *arena; /* for the result; it has a budget */
     /* Out. */
@@ -47,8 +48,8 @@ struct render {
  * that are slow to take their answers must leave room for other requests. */
 bool render_has_memory(struct budget *budget);
 /* On a plugin thread. Renders nothing unless render_has_memory().
- * Errors (in render->err): ERR_DAMAGED, ERR_DISK; for a mirror also
- * ERR_POLICY_VIOLATION (a plugin is absent, or ran out of time or memory). */
+ * Errors (in render->err): ERR_DAMAGED, ERR_DISK, ERR_POLICY_VIOLATION (a
+ * plugin is absent, or fails for the first record). */
 void render_run(struct render *render);
 
 #endif

@@ -75,6 +75,9 @@ enum err render_batch(struct str stored, struct chain_input *input,
     }
     err = render_batch_unpack(stored, input, arena);
     err = err ? err : chain_fetch(input, arena, &result, NULL);
+    if (!err && result.is_stopped) {
+        return ERR_POLICY_VIOLATION;
+    }
     if (err || str_is_null(result.batch)) {
         return err;
     }

@@ -16,7 +16,8 @@ MUST_USE enum err render_batch_pack(struct str plain, int codec,
                                     struct arena *arena, struct str *out);
 /* Runs decode() and on_fetch() of the input's members. input: has the batch's
  * header; its payload and limits are set here. out: `stored` itself if no
- * record changed, otherwise in the arena. Errors: ERR_CORRUPT, and those of
+ * record changed, otherwise in the arena. Errors: ERR_POLICY_VIOLATION (the
+ * reader must wait at its first record), ERR_CORRUPT, and those of
  * batch_payload() and chain_fetch(). */
 MUST_USE enum err render_batch(struct str stored, struct chain_input *input,
                                struct arena *arena, struct str *out);

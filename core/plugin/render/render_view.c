@@ -143,7 +143,7 @@ static void view_begin(struct view_run *run)
         .first_offset = render->first_offset,
         .last_try_offset = render->is_last_try ? render->first_offset : -1,
         .takes_zstd = render->takes_zstd};
-    run->filter.source.is_for_copy = !is_view && render->is_for_copy;
+    run->filter.source.may_stop = render->queue == NULL;
     if (render->queue != NULL) {
         run->filter.wanted = render->queue->wanted;
         run->filter.form = render->queue->form;
@@ -197,6 +197,10 @@ static enum err view_show_all(const struct view_run *run, struct str stored,
     input.may_cut = true;
     input.first_offset = run->render->first_offset;
     err = render_batch(stored, &input, arena, &batch);
+    if (err == ERR_POLICY_VIOLATION) {
+        *out = (struct render_filtered){.halt = CHAIN_HALT_FAILED};
+        return ERR_NONE;
+    }
     if (err) {
         return err;
     }
@@ -293,7 +297,9 @@ static void view_take(struct view_run *run, const struct batch_header *header,
         render->leader_epoch = header->leader_epoch;
     }
     render->halt = filtered->halt;
-    if (filtered->halt == CHAIN_HALT_FAILED && run->counts != NULL) {
+    if (filtered->halt == CHAIN_HALT_FAILED && filtered->failures > 0) {
+        atomic_store(&run->counts->stopped_partition, render->partition);
+        atomic_store(&run->counts->stopped_offset, filtered->failed_offset);
         atomic_store(&run->counts->stopped_ms, render->now_ms);
     }
     run->scanned_count += filtered->scanned_count;

@@ -34,10 +34,11 @@ struct render_view {
     struct aborted_list aborted;   /* borrowed and sorted; may be empty */
     int64_t first_offset;          /* earlier records are left out */
     bool is_last_try;              /* an overrun at first_offset is a failure */
-    /* A disabled plugin or an overrun halts it: for views, pipelines, SQL. */
+    /* A disabled plugin or an overrun halts it, whatever on_fetch_error says:
+     * for views, queues, pipelines and SQL. */
     bool waits_for_plugins;
-    bool is_for_copy; /* a reader of a topic needs withheld_clarify() */
-    bool takes_zstd;  /* otherwise such batches are decompressed */
+    bool is_for_copy;
+    bool takes_zstd; /* otherwise such batches are decompressed */
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
     bool takes_range;    /* the caller can send the start of the range itself */

@@ -24,9 +24,11 @@ struct view_counts {
      */
     _Atomic uint64_t unnoted;
     _Atomic int64_t noted_second;
-    /* When on_error = "stop" last held a reader back, on the monotonic clock.
-     * 0: never. */
+    /* When a failure of `select` last held a reader back, on the monotonic
+     * clock, and where. 0: never. */
     _Atomic int64_t stopped_ms;
+    _Atomic int32_t stopped_partition;
+    _Atomic int64_t stopped_offset;
 };
 
 /* They live as long as the topic. NULL: as for view_read_topic(). */

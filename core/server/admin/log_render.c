@@ -52,13 +52,18 @@ static void log_render_end(struct admin_call *call)
     const struct render *render = &job->render;
 
     arena_reset(&job->arena);
-    if (render->err) {
-        admin_fail(call, "could not read the batch: %s", err_text(render->err));
-    } else if (!str_is_null(render->absent)) {
+    if (!str_is_null(render->absent)) {
         admin_fail(call,
                    "the plugin \"%.*s\" is disabled or not loaded: see "
                    "`tidemark plugin list`",
                    STR_ARG(render->absent));
+    } else if (render->err == ERR_POLICY_VIOLATION) {
+        admin_fail(call,
+                   "a plugin fails at offset %lld: `tidemark plugin errors` "
+                   "shows why",
+                   (long long)render->first_offset);
+    } else if (render->err) {
+        admin_fail(call, "could not read the batch: %s", err_text(render->err));
     } else {
         admin_done(call);
     }

@@ -181,8 +181,8 @@ enum flow_verdict fetch_read(struct fetch *f);
 void fetch_read_fail(struct fetch_item *item, enum err err);
 /* Releases the item's range. */
 void fetch_read_drop(struct fetch_item *item);
-/* Whether the client gets no records while a plugin is disabled, instead of
- * null values. */
+/* Whether the client gets no records while a plugin is disabled, whatever its
+ * on_fetch_error says. */
 bool fetch_read_waits_for_plugins(const struct fetch *f);
 
 /* fetch_view.c */
@@ -197,6 +197,8 @@ int64_t fetch_view_next_offset(const struct fetch_item *item);
 /* Scans the next range of the partition, after a look without an error.
  * FLOW_AGAIN: a thread does it, and then resumes the flow. */
 enum flow_verdict fetch_view_read(struct fetch_item *item);
+/* Gives the item no records in this request, which may wait for the others. */
+void fetch_view_hold(struct fetch_item *item);
 /* The next step after a round. These two need f->views. */
 enum fetch_view_step fetch_view_decide(struct fetch *f);
 /* Gives each item with a scan its batches and its marker, or its error. */

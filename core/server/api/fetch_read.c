@@ -83,7 +83,12 @@ static void fetch_read_render_done(struct work *work)
     item->range.end_offset = render->end_offset;
     f->read_bytes += item->range.bytes;
     f->render->bytes += item->range.bytes;
-    if (render->err) {
+    if (render->err == ERR_POLICY_VIOLATION && !render->is_for_mirror) {
+        /* Consumers would give up at this error, so they get no records. The
+         * time of a plugin that loops must not starve the other partitions. */
+        fetch_view_hold(item);
+        f->render->until_ms = env_now_ms(fetch_env(f)) + FETCH_RENDER_MS;
+    } else if (render->err) {
         fetch_read_fail(item, render->err);
     } else if (item->range.bytes > 0 &&
                !lookup_replica(f->r, &named, render->partition, &found)) {

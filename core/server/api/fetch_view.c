@@ -11,7 +11,8 @@
  * sendfile, as that of a topic does. That ends the partition's scan.
  *
  * A halted partition must not starve the others. Its bytes do not count for the
- * limit of an answer, and it goes to the end of its session.
+ * limit of an answer, and it goes to the end of its session. A topic whose
+ * plugin fails gets a scan that is halted from the start.
  *
  * A topic is scanned as its own view in two cases: to hide uncommitted records,
  * and to make a pipeline's worker or SQL wait for a disabled plugin.
@@ -166,6 +167,19 @@ static void fetch_view_halt(struct fetch_item *item)
         MIN(f->deadline_ms, env_now_ms(fetch_env(f)) + FETCH_HALT_MS);
 }
 
+void fetch_view_hold(struct fetch_item *item)
+{
+    struct fetch *f = item->fetch;
+    const struct topic *topic = fetch_view_find(item);
+
+    if (topic != NULL) {
+        f->views = f->views != NULL ? f->views : fetch_view_new_views(f);
+        item->scan = fetch_view_new_scan(item, topic);
+        item->has_halted = true;
+        fetch_view_halt(item);
+    }
+}
+
 /* Sets the state in which a range has left the scan. */
 static void fetch_view_judge(struct fetch_item *item,
                              const struct render_view *render)
@@ -316,7 +330,6 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
         .is_last_try = scan->overruns + 1 >= RENDER_VIEW_TRIES,
         .waits_for_plugins =
             topic_is_view(scan->view) || fetch_read_waits_for_plugins(f),
-        .is_for_copy = lookup_is_by_worker(f->r),
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
         .max_bytes = fetch_view_room(item),
         .whole_first = f->read_bytes == 0,

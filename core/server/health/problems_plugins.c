@@ -1,6 +1,6 @@
 /* problems_plugins.c - attached plugins that do not run on this broker, or
- * that withhold values or misplace records; views that have stopped at a
- * record. */
+ * that stop readers, withhold values or misplace records; views that have
+ * stopped at a record. */
 #include "server/health/problems.h"
 
 #include "plugin/attach/plugin_manager.h"
@@ -33,9 +33,39 @@ static void problems_check_withheld(struct problems *problems,
                      runner_subject(runner).ptr,
                      attachment_stage_name(a->stage), a->plugin.ptr);
     problem.remedy =
-        STR_LIT("`tidemark consume --headers` or `tidemark plugin errors` "
+        STR_LIT("`tidemark consume` or `tidemark plugin errors` "
                 "shows why; correct the plugin, or hide the fields with a "
                 "view's `select` instead, and run `tidemark apply`");
+    problems_add(problems, &problem);
+}
+
+/* Readers that wait at a record get no error, so only this tells why.
+ * culprit: such as "the serializer redact". */
+static void problems_add_stop(struct problems *problems, struct str name,
+                              struct str culprit, struct runner_stop stop)
+{
+    struct controller *controller = problems->options->controller;
+    int64_t now_ms = env_now_ms(loop_env(controller_loop(controller)));
+    const struct topic *topic =
+        topics_find(&controller_state(controller)->topics, name);
+    bool is_view = topic != NULL && topic_is_view(topic);
+    struct problem problem = {.kind = PROBLEM_PLUGIN,
+                              .cause = is_view ? "view_stopped" : "stopped"};
+
+    if (stop.last_ms == 0 || now_ms - stop.last_ms > PROBLEMS_STOPPED_MS) {
+        return;
+    }
+    problem.text = arena_printf(
+        problems->arena,
+        "%s \"%s\": in the last minute, a reader got no further records, "
+        "because %s fails at offset %lld of partition %d",
+        is_view ? "view" : "topic", name.ptr, culprit.ptr,
+        (long long)stop.offset, (int)stop.partition);
+    problem.remedy = arena_printf(
+        problems->arena,
+        "`tidemark plugin errors` shows why; correct the %s and run `tidemark "
+        "apply`, or move the group past the record with `tidemark group reset`",
+        is_view ? "view" : "plugin");
     problems_add(problems, &problem);
 }
 
@@ -144,6 +174,12 @@ static void problems_check_compaction(struct problems *problems,
  */
 static const char *problems_absence_effect(const struct attachment *a)
 {
+    if (a->mode == ATTACHMENT_LIVE &&
+        (a->flags & (ATTACHMENT_HAS_ON_FETCH | ATTACHMENT_HAS_CODEC)) != 0 &&
+        a->on_fetch_error != ATTACHMENT_MARK &&
+        a->on_fetch_error != ATTACHMENT_PASS) {
+        return "; its readers wait meanwhile";
+    }
     return a->stage == ATTACHMENT_PARTITIONER && a->mode == ATTACHMENT_LIVE &&
                    a->on_error == ATTACHMENT_KEEP
                ? "; its producers wait meanwhile"
@@ -160,6 +196,11 @@ static void problems_check_plugin(void *arg, struct runner *runner)
 
     problems_check_narrow_reader(problems, runner);
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
+        problems_add_stop(problems, runner_subject(runner),
+                          arena_printf(problems->arena, "the %s %s",
+                                       attachment_stage_name(a->stage),
+                                       a->plugin.ptr),
+                          runner_last_stop(runner));
         problems_check_withheld(problems, runner);
         problems_check_compaction(problems, runner);
         problems_check_mishap(problems, runner, RUNNER_MISPLACED);
@@ -191,29 +232,19 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     problems_add(problems, &problem);
 }
 
-/* image_each_topic()'s each. Readers of a stopped view get no error. */
+/* image_each_topic()'s each */
 static void problems_check_view(struct topic *topic, void *arg)
 {
-    struct problems *problems = arg;
-    struct env *env = loop_env(controller_loop(problems->options->controller));
     const struct view_counts *counts =
         topic_is_view(topic) ? view_read_counts(topic) : NULL;
-    int64_t last_ms = counts == NULL ? 0 : atomic_load(&counts->stopped_ms);
-    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "view_stopped"};
 
-    if (last_ms == 0 || env_now_ms(env) - last_ms > PROBLEMS_STOPPED_MS) {
-        return;
+    if (counts != NULL) {
+        problems_add_stop(
+            arg, topic->name, STR_LIT("its `select`"),
+            (struct runner_stop){.partition = counts->stopped_partition,
+                                 .offset = counts->stopped_offset,
+                                 .last_ms = counts->stopped_ms});
     }
-    problem.text = arena_printf(
-        problems->arena,
-        "view \"%s\": in the last minute, a reader got no further records, "
-        "because a record failed and the view has on_error = \"stop\"",
-        topic->name.ptr);
-    problem.remedy =
-        STR_LIT("`tidemark plugin errors` shows the record; correct the view "
-                "and run `tidemark apply`, or move the group past the record "
-                "with `tidemark group reset`");
-    problems_add(problems, &problem);
 }
 
 void problems_find_plugins(struct problems *problems)

@@ -80,30 +80,11 @@ void mirror_problems_add_warnings(struct mirror_problems *all,
                                   const struct mirror_status *status,
                                   enum mirror_severity least)
 {
-    struct mirror_problem *problem;
-
     for (const struct mirror_fault *at = status->warnings; at; at = at->next) {
         if (at->severity <= least) {
             mirror_problems_join(all, status, at);
         }
     }
-    /* The remedy would destroy a promoted topic. */
-    if (status->withheld == 0 || status->state == MIRROR_IS_PROMOTED) {
-        return;
-    }
-    problem = ARENA_NEW(&all->arena, struct mirror_problem);
-    problem->key = arena_printf(&all->arena, "%s withheld %s",
-                                status->mirror.ptr, status->topic.ptr);
-    problem->text =
-        arena_printf(&all->arena,
-                     "mirror \"%s\": the copy of \"%s\" lacks records, because "
-                     "a mask at the source has withheld their values",
-                     status->mirror.ptr, status->topic.ptr);
-    problem->remedy =
-        STR_LIT("exempt the mirror's user from that mask, or correct the mask; "
-                "then delete the topic here to copy it anew");
-    problem->next = all->first;
-    (void)map_put(&all->by_key, problem->key, all->first = problem);
 }
 
 /* Logs the problems that `others` lacks, and further stops. */

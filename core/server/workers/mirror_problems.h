@@ -38,7 +38,7 @@ struct mirror_review {
  * subject. status: borrowed. */
 void mirror_problems_add(struct mirror_problems *all,
                          const struct mirror_status *status);
-/* The same for its warnings down to this severity, and for withheld values. */
+/* The same for its warnings down to this severity. */
 void mirror_problems_add_warnings(struct mirror_problems *all,
                                   const struct mirror_status *status,
                                   enum mirror_severity least);

@@ -23,8 +23,6 @@ static void report_add(struct mirror_report *report, struct str topic,
                        const struct jsontree *object,
                        const struct mirror_fault *problem)
 {
-    const struct mirror_finding *earlier =
-        map_find(&report->next.topics, topic);
     struct mirror_finding *it =
         ARENA_NEW(&report->next.arena, struct mirror_finding);
     const struct mirror_fault *warnings =
@@ -40,11 +38,6 @@ static void report_add(struct mirror_report *report, struct str topic,
     it->warnings = warnings;
     it->problem = problem;
     it->is_absent = jsontree_member(object, "is_absent")->whole != 0;
-    it->withheld = MAX(jsontree_number(object, "withheld"), (int64_t)0);
-    if (earlier != NULL && earlier->withheld + it->withheld > 0) {
-        it->problem = problem == NULL ? earlier->problem : problem;
-        it->withheld += earlier->withheld;
-    }
     (void)map_put(&report->next.topics, topic, it);
 }
 

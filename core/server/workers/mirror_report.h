@@ -14,7 +14,6 @@ struct mirror_finding {
     int64_t lag; /* the last known one, as `offsets`; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms; /* wall time of the lag; 0: that of the row */
-    int64_t withheld;   /* the sum of the topic's entries */
     const struct mirror_fault *warnings; /* the last known ones, as the lag */
     bool is_absent; /* the source lacks this topic, which a pipeline awaits */
 };
@@ -40,7 +39,7 @@ struct mirror_report {
 /* line: copied. It is dropped while its predecessor is being parsed. */
 void mirror_report_take(struct mirror_report *report, struct str line,
                         struct controller_task *task);
-/* For an unknown topic, `withheld` is 0 and all other numbers are -1. */
+/* For an unknown topic, all numbers are -1. */
 struct mirror_finding mirror_report_find(const struct mirror_report *report,
                                          struct str topic);
 /* Only while it is idle. */

@@ -32,8 +32,7 @@ struct json mirror_status_begin_row(const struct mirror_status *it, FILE *out)
     mirror_fault_write(&row, it->problem);
     JSON_ADD(&row, JSON_NUMBER_OR_NULL("last_lag", it->lag),
              JSON_NUMBER_OR_NULL("offsets", it->offsets),
-             JSON_BOOL("has_copy", it->has_copy),
-             JSON_IF(it->withheld > 0, JSON_NUMBER("withheld", it->withheld)));
+             JSON_BOOL("has_copy", it->has_copy));
     mirror_warnings_write(&row, it->warnings);
     return row;
 }
@@ -82,9 +81,6 @@ static struct mirror_status *walk_new(const struct mirror_walk *walk,
                                  .offsets = found.offsets,
                                  .seen_at_ms = found.seen_at_ms,
                                  .next = walk->rest};
-    if (worker != NULL) {
-        it->withheld = mirror_report_find(&worker->waiting, topic).withheld;
-    }
     if (walk->is_controller) {
         it->problem = mirror_fault_copy(walk->arena, found.problem);
         mirror_warnings_add(walk->arena, &it->warnings, found.warnings);

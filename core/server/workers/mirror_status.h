@@ -34,7 +34,6 @@ struct mirror_status {
     int64_t lag; /* these three are the last known ones; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms;
-    int64_t withheld; /* offsets that the running worker has left empty */
     struct mirror_status *next;
 };
 

@@ -226,46 +226,6 @@ enum err compact_batch(const struct compact_rules *rules, const uint8_t *batch,
     return compact_rebuild(rules, h, payload, &plan, arena, out);
 }
 
-enum err compact_omit(const struct batch_header *h, struct str payload,
-                      bool (*omits)(const struct record *record),
-                      struct arena *arena, int32_t *omitted, struct str *out)
-{
-    size_t most = MIN((size_t)h->record_count, payload.len);
-    struct compact_plan plan = {.keeps = arena_alloc(arena, most / 8 + 1)};
-    struct record_iter iter;
-    struct record record;
-    int32_t last = -1;
-    uint8_t *header;
-
-    record_iter_init(&iter, h, payload);
-    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
-        if (record.offset_delta <= last ||
-            record.offset_delta > h->last_offset_delta) {
-            return ERR_CORRUPT;
-        }
-        last = record.offset_delta;
-        if (!omits(&record)) {
-            plan.keeps[i / 8] |= (uint8_t)(1 << i % 8);
-            plan.kept++;
-        }
-    }
-    if (record_iter_finish(&iter)) {
-        return ERR_CORRUPT;
-    }
-    *omitted = h->record_count - plan.kept;
-    if (*omitted == 0) {
-        return ERR_NONE;
-    }
-    if (plan.kept > 0) {
-        return compact_rebuild(&(struct compact_rules){0}, h, payload, &plan,
-                               arena, out);
-    }
-    header = arena_raw(arena, BATCH_HEADER_BYTES);
-    compact_header(h, header);
-    *out = str_sub(header, BATCH_HEADER_BYTES);
-    return ERR_NONE;
-}
-
 void compact_header(const struct batch_header *h, uint8_t *out)
 {
     memset(out, 0, BATCH_HEADER_BYTES);

@@ -66,14 +66,6 @@ MUST_USE enum err compact_batch(const struct compact_rules *rules,
                                 struct arena *arena, enum compact_fate *fate,
                                 struct str *out);
 
-/* The batch without the records for which omits() is true; if none is left, its
- * header. out: in the arena; set only if *omitted is above 0. Errors: as above.
- */
-MUST_USE enum err compact_omit(const struct batch_header *h, struct str payload,
-                               bool (*omits)(const struct record *record),
-                               struct arena *arena, int32_t *omitted,
-                               struct str *out);
-
 /* Writes the header of the batch without its records: BATCH_HEADER_BYTES. */
 void compact_header(const struct batch_header *h, uint8_t *out);
 

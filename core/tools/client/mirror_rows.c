@@ -15,7 +15,6 @@ void mirror_rows_take(void *arg, const struct jsontree *row)
         .problem = mirror_fault_read(rows->arena, row),
         .warnings = mirror_warnings_read(rows->arena, row),
         .lag = jsontree_number(row, "last_lag"),
-        .withheld = MAX(jsontree_number(row, "withheld"), (int64_t)0),
         .offsets = jsontree_number(row, "offsets"),
         .seen_at_ms = jsontree_number(row, "seen_at")};
 
@@ -56,7 +55,6 @@ struct mirror_status *mirror_rows_merge(struct mirror_rows *rows)
             at->next = first;
             first = at;
         } else if (str_eq(at->topic, first->topic)) {
-            first->withheld += at->withheld;
             mirror_warnings_add(rows->arena, &first->warnings, at->warnings);
             if (mirror_fault_choose(first->problem, at->problem) !=
                     first->problem ||

@@ -3,7 +3,7 @@
 
 #include "base/fingerprint.h"
 #include "metadata/model/mirror_core.h"
-#include "plugin/host/withheld_core.h"
+#include "plugin/host/reason_core.h"
 #include "storage/log/compact_batch_core.h"
 #include "wire/marker.h"
 
@@ -147,38 +147,6 @@ static enum err convert_fill(struct convert *convert, int64_t gap_end,
     return err;
 }
 
-/* Outputs the batch without its withheld records. False: it has none. A batch
- * that cannot be read has none, because no mask has written it. */
-static bool convert_omit_withheld(struct convert *convert, const uint8_t *batch,
-                                  const struct batch_header *h,
-                                  struct convert_output *output)
-{
-    struct batch_header ours = *h;
-    struct arena arena = {0};
-    struct str payload;
-    struct str rest = STR_NULL;
-    int32_t omitted = 0;
-    bool has_withheld;
-
-    ours.producer_id = convert_producer_id(h->producer_id);
-    has_withheld =
-        !batch_payload(batch, h, CONVERT_PAYLOAD_BYTES_MAX, &arena, &payload) &&
-        payload.len > 0 &&
-        memmem(payload.ptr, payload.len, CHAIN_MARK, strlen(CHAIN_MARK)) !=
-            NULL &&
-        !compact_omit(&ours, payload, withheld_is_evident, &arena, &omitted,
-                      &rest) &&
-        omitted > 0;
-    if (has_withheld) {
-        writer_raw(&output->writer, output->run.ptr, output->run.len);
-        writer_raw(&output->writer, rest.ptr, rest.len);
-        output->run.len = 0;
-        convert->withheld += omitted;
-    }
-    arena_reset(&arena);
-    return has_withheld;
-}
-
 static enum err convert_batch(struct convert *convert, uint8_t *batch,
                               const struct batch_header *h,
                               struct convert_output *output, struct why *why)
@@ -203,25 +171,48 @@ static enum err convert_batch(struct convert *convert, uint8_t *batch,
                           convert_producer_id(h->producer_id));
             batch_seal(batch);
         }
-        if (!convert->may_withhold ||
-            !convert_omit_withheld(convert, batch, h, output)) {
-            output->run = str_sub(batch - output->run.len,
-                                  output->run.len + (size_t)h->bytes);
-        }
+        output->run = str_sub(batch - output->run.len,
+                              output->run.len + (size_t)h->bytes);
     }
     convert->end = next;
     convert->fetch_offset = next;
     return err;
 }
 
+/* A batch that cannot be read has no such null: no mask has written it. */
+static bool convert_has_old_null(const void *batch,
+                                 const struct batch_header *h)
+{
+    struct arena arena = {0};
+    struct record_iter iter;
+    struct record record;
+    struct str payload;
+    bool has = false;
+
+    if (!batch_payload(batch, h, CONVERT_PAYLOAD_BYTES_MAX, &arena, &payload)) {
+        record_iter_init(&iter, h, payload);
+        while (!has && record_iter_next(&iter, &record)) {
+            has = reason_is_old_null(&record);
+        }
+    }
+    arena_reset(&arena);
+    return has;
+}
+
 /* Kafka reads its high watermark before the batches, so an answer may reach
  * beyond it. Such a batch counts as cut off: no CRC covers its base offset. */
-static enum err convert_parse(struct str bytes, int64_t high_watermark,
-                              struct batch_header *h)
+static enum err convert_parse(const struct convert *convert, struct str bytes,
+                              int64_t high_watermark, struct batch_header *h)
 {
     enum err err = batch_parse(bytes.ptr, bytes.len, h);
 
-    return !err && batch_last_offset(h) >= high_watermark ? ERR_TORN : err;
+    if (err || batch_last_offset(h) >= high_watermark) {
+        return err ? err : ERR_TORN;
+    }
+    return convert->may_withhold && h->base_offset >= convert->end &&
+                   convert_has_old_null(bytes.ptr, h)
+               ? ERR_POLICY_VIOLATION
+               : ERR_NONE;
 }
 
 static enum err convert_refuse(const struct convert *convert, enum err err,
@@ -231,6 +222,12 @@ static enum err convert_refuse(const struct convert *convert, enum err err,
         return why_set(why, ERR_INVALID,
                        "offset %" PRId64 " has the message format of Kafka "
                        "before 0.11; delete such records at the source",
+                       convert->fetch_offset);
+    }
+    if (err == ERR_POLICY_VIOLATION) {
+        return why_set(why, err,
+                       "a plugin at the source fails for the batch at offset "
+                       "%" PRId64 ", and that version sends null for the value",
                        convert->fetch_offset);
     }
     return why_set(why, ERR_CORRUPT,
@@ -246,20 +243,20 @@ enum err convert_answer(struct convert *convert, struct str fetched,
     struct convert_output output = {.run = STR_LIT("")};
     struct str rest = fetched;
     struct batch_header h;
-    enum err bad = convert_parse(rest, high_watermark, &h);
+    enum err bad = convert_parse(convert, rest, high_watermark, &h);
     enum err err = ERR_NONE;
 
     if (bad && fetched.len > 0 && (bad != ERR_TORN || convert->was_cut)) {
         return convert_refuse(convert, bad, why);
     }
-    convert->withheld = 0;
     convert->has_gap = false;
     convert->was_cut = bad && fetched.len > 0;
     writer_init(&output.writer, arena, MARKER_BYTES);
     if (high_watermark == convert->fetch_offset) {
         err = convert_fill(convert, high_watermark, &output, why);
     }
-    for (; !err && !bad; bad = convert_parse(rest, high_watermark, &h)) {
+    for (; !err && !bad;
+         bad = convert_parse(convert, rest, high_watermark, &h)) {
         if (batch_last_offset(&h) < convert->fetch_offset ||
             (rest.len < fetched.len && h.base_offset < convert->end)) {
             return convert_refuse(convert, ERR_CORRUPT, why);

@@ -1,8 +1,7 @@
 /* convert_core.h - turns the batches of a source into those of its copy.
  *
  * The result begins at the copy's end and has no gap, and each record keeps its
- * offset. A record whose value the source has withheld is left out, because it
- * would delete its key. Pure. */
+ * offset. Pure. */
 #ifndef MIRROR_CONVERT_CORE_H
 #define MIRROR_CONVERT_CORE_H
 
@@ -31,8 +30,7 @@ struct convert {
     int32_t epoch;        /* out: the highest leader epoch that it has seen */
     int64_t epoch_offset; /* out: of the first batch with that epoch */
     bool has_gap; /* out: the source has compacted offsets of the last answer */
-    int64_t withheld;  /* out: the withheld values of the last answer */
-    bool may_withhold; /* search the batches for withheld values */
+    bool may_withhold; /* see reason_is_old_null() */
     bool was_cut;      /* the last answer had only a part of a batch */
 };
 
@@ -43,7 +41,8 @@ MUST_USE enum err convert_expect(struct convert *convert, struct str batch);
 /* Converts the answer to a fetch at fetch_offset, and moves both offsets.
  * fetched: changed in place. out: a part of it, or in the arena; may be empty.
  * Errors: ERR_INVALID (the topic must stop); ERR_CORRUPT (the answer is wrong,
- *         but another may be right). The caller must then begin anew. */
+ *         but another may be right); ERR_POLICY_VIOLATION (the next batch has
+ *         an old null). The caller must then begin anew. */
 MUST_USE enum err convert_answer(struct convert *convert, struct str fetched,
                                  int64_t high_watermark, struct arena *arena,
                                  struct str *out, struct why *why);

@@ -90,14 +90,6 @@ void copier_keep_cluster_id(struct copied_partition *partition, struct str id)
     partition->stored.cluster_id = str_of(partition->cluster_id);
 }
 
-void copier_count_withheld(struct copier *copier,
-                           struct copied_partition *partition)
-{
-    pthread_mutex_lock(&copier->lock);
-    partition->withheld += partition->convert.withheld;
-    pthread_mutex_unlock(&copier->lock);
-}
-
 void copier_report(struct copier *copier)
 {
     int64_t before_ms = client_now_ms() - COPIER_PATIENCE_MS;
@@ -116,10 +108,6 @@ void copier_report(struct copier *copier)
             p->problem_since_ms < before_ms &&
             map_put(&named, p->topic, value) == NULL) {
             JSON_ADD(&list, JSON_SPLICE(str_of(p->problem)));
-        }
-        if (p->withheld > 0) {
-            JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("topic", p->topic),
-                                        JSON_NUMBER("withheld", p->withheld)));
         }
     }
     for (size_t at = 0; map_next(&copier->absent, &at, &key, &value);) {

@@ -43,7 +43,6 @@ struct copied_partition {
                       copied */
     int64_t problem_since_ms;
     int64_t retry_ms;
-    int64_t withheld; /* offsets that this worker has left empty */
 
     /* The rest belongs to its reader, or else to the copier's thread. */
     struct uuid source_id; /* zero: the source has no topic ids */
@@ -101,8 +100,7 @@ void *source_reader_main(void *arg);
 struct str copier_key(struct str topic, struct uuid id, int32_t index,
                       struct arena *arena);
 
-/* Prints the topics that have had a problem for longer than a failover, and the
- * counts of withheld values. */
+/* Prints the topics that have had a problem for longer than a failover. */
 void copier_report(struct copier *copier);
 /* Takes the lock. problem: copied; NULL if the partition is being copied. */
 void copier_note(struct copier *copier, struct copied_partition *partition,
@@ -116,9 +114,6 @@ void copier_stop(struct copier *copier, struct copied_partition *partition,
 
 /* Puts a copy of the id into the partition's stored facts. */
 void copier_keep_cluster_id(struct copied_partition *partition, struct str id);
-/* Takes the lock. Counts the withheld values of the batches just appended. */
-void copier_count_withheld(struct copier *copier,
-                           struct copied_partition *partition);
 
 /* For the copier's thread: tells a new mirror's broker whether the source has
  * answered, and which awaited topics it lacks. */

@@ -5,7 +5,7 @@
 #include "tools/plugin/decide.h"
 #include "tools/plugin/decide_processor.h"
 #include "plugin/host/trial.h"
-#include "plugin/host/withheld_core.h"
+#include "plugin/host/reason_core.h"
 #include "plugin/view/view_decoded.h"
 #include "wire/record_edit.h"
 #include <time.h>
@@ -386,8 +386,9 @@ static void decide_note_read(struct decide *decide,
                                    .value = record.value,
                                    .headers_count = record.headers_count,
                                    .headers_encoded = record.headers});
-        decision->withheld =
-            arena_str(&decide->arena, withheld_find_reason(&old, &record));
+        if (reason_is_withheld(&record) && !reason_is_withheld(&old)) {
+            decision->withheld = decision->result.value;
+        }
         is_changed[DECIDE_KEY] = !str_eq(record.key, old.key);
         is_changed[DECIDE_VALUE] = !str_eq(record.value, old.value);
         is_changed[DECIDE_HEADERS] = record.headers.len + old.headers.len > 0 &&

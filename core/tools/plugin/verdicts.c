@@ -71,7 +71,7 @@ void verdicts_print(const struct verdicts *verdicts, const char *error,
                print_number(arena, verdicts->stored_bytes).ptr);
     }
     if (verdicts->withheld > 0) {
-        printf("withheld: %s would be null; the first reason: ",
+        printf("withheld: %s cannot be masked; the first reason: ",
                print_number(arena, verdicts->withheld).ptr);
         print_field(stdout, str_of(verdicts->first_withheld.text));
         fputc('\n', stdout);

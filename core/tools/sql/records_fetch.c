@@ -72,9 +72,9 @@ static enum err fetch_explain_stall(const struct records_fetch *fetch,
 {
     if (why->text[0] == '\0') {
         (void)why_set(why, ERR_TIMEOUT,
-                      "a plugin is disabled or not loaded, or the view stops "
-                      "at a record that fails; see `tidemark plugin list` and "
-                      "the table plugin_errors");
+                      "a plugin is disabled or not loaded, or it or a view's "
+                      "`select` fails for that record; see `tidemark doctor` "
+                      "and the table plugin_errors");
     }
     if (fetch->partition.position < fetch->tiered_end) {
         (void)why_wrap(why, ERR_TIMEOUT,

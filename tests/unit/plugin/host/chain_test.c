@@ -192,7 +192,7 @@ static void on_error_decides_and_absent_members_fail_closed(void **state)
         [CHAIN_ON_ERROR_DROP] = {"e:drop r:drop a", "off"},
         [CHAIN_ON_ERROR_MARK] = {"e+:mark r+:mark a", "a+:mark"},
         [CHAIN_ON_ERROR_PASS] = {"e r:reject a", "a"},
-        [CHAIN_ON_ERROR_NULL] = {"e:reject r:reject a", "off"},
+        [CHAIN_ON_ERROR_WITHHOLD] = {"e:reject r:reject a", "off"},
     };
 
     (void)state;
@@ -211,7 +211,7 @@ static void on_error_decides_and_absent_members_fail_closed(void **state)
             PLUGIN_BIT(PLUGIN_ENCODE) | PLUGIN_BIT(PLUGIN_ON_FETCH);
         assert_string_equal(produce("a"), "off");
     }
-    assert_string_equal(fetch("a"), "-+:mark");
+    assert_string_equal(fetch("a"), "on_fetch fa+:mark");
 }
 
 static void parts_are_replaced(void **state)
@@ -287,7 +287,8 @@ static void a_batch_cannot_grow_without_bound(void **state)
     add(PRODUCE("return r.value:rep(900)") FETCH("return r.value:rep(900)"));
     expect_in(produce("a b c d"), "more than 2000 bytes");
     assert_int_equal(f.members[0].tally.records, 3);
-    assert_string_equal(fetch("a b c"), "aaaaaaaaaaa bbbbbbbbbbb -+:mark");
+    assert_string_equal(fetch("a b c"),
+                        "aaaaaaaaaaa bbbbbbbbbbb on_fetch fa+:mark");
 }
 
 static void a_failed_fetch_leaks_nothing_and_omits_nothing(void **state)
@@ -298,9 +299,55 @@ static void a_failed_fetch_leaks_nothing_and_omits_nothing(void **state)
     add(FETCH("assert(#r.value == 1, r.value) "
               "if r.value == 'd' then return tm.drop() end"));
     add(FETCH("return { headers = { copy = r.value } }"));
-    assert_string_equal(fetch("<a b <secret <d"), "a+ -+:mark -+:mark -+:mark");
+    assert_string_equal(
+        fetch("<a b <secret <d"),
+        "a+ on_fetch fa+:mark on_fetch fa+:mark on_fetch fa+:mark");
     assert_null(memmem(f.result.batch.ptr, f.result.batch.len, "secret", 6));
     assert_int_equal(f.members[1].tally.failures, 2);
+}
+
+static void a_reader_stops_before_a_failure_at_its_offset(void **state)
+{
+    (void)state;
+    add(FETCH("assert(r.value ~= 'e') while r.value == 'x' do end"));
+    f.input.may_stop = f.input.may_cut = true;
+    assert_string_equal(fetch("a b e c"), "a b");
+    assert_string_equal(fetch("a b x c"), "a b");
+    assert_int_equal(f.members[0].tally.stop.offset, 2);
+    assert_false(f.result.is_stopped);
+    f.input.first_offset = 2;
+    (void)fetch("a b e c");
+    assert_true(f.result.is_stopped && str_is_null(f.result.batch));
+    f.input.first_offset = 3;
+    assert_string_equal(fetch("a b e c"), "a b on_fetch fa+:mark c");
+    f.input.first_offset = 0;
+    f.input.may_cut = false;
+    (void)fetch("a b e c");
+    assert_true(f.result.is_stopped);
+    f.members[0].on_error = CHAIN_ON_ERROR_WITHHOLD;
+    assert_string_equal(fetch("e c"), "on_fetch fa+:mark c");
+}
+
+static void a_tombstone_passes_only_rules_that_need_its_value(void **state)
+{
+    static const char *const cases[][2] = {
+        {"return tm.reject()", "-:reject"},
+        {"return r.headers.h:upper()", "-:reject"},
+        {"return { headers = { h = r.key } }", "-+"},
+        {"return r.value:upper()", "-"},
+        {"return 'new'", "-"},
+        {"return not r:json('id') and tm.reject()", "-"},
+        {"return r.size < 5 and tm.reject()", "-"},
+        {"return r:u8(1) ~= 0 and tm.reject()", "-"},
+        {"pcall(r.json, r) return tm.reject()", "-"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        reset(NULL);
+        add(arena_printf(&f.arena, PRODUCE("%s"), cases[i][0]).ptr);
+        assert_string_equal(produce("-"), cases[i][1]);
+    }
 }
 
 static void a_compacted_batch_keeps_its_offsets(void **state)
@@ -354,6 +401,10 @@ int main(void)
                                         reset, reset),
         cmocka_unit_test_setup_teardown(
             a_failed_fetch_leaks_nothing_and_omits_nothing, reset, reset),
+        cmocka_unit_test_setup_teardown(
+            a_reader_stops_before_a_failure_at_its_offset, reset, reset),
+        cmocka_unit_test_setup_teardown(
+            a_tombstone_passes_only_rules_that_need_its_value, reset, reset),
         cmocka_unit_test_setup_teardown(a_compacted_batch_keeps_its_offsets,
                                         reset, reset),
         cmocka_unit_test_setup_teardown(a_wrong_manifest_is_refused, reset,

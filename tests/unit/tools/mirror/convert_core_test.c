@@ -3,7 +3,8 @@
 #include "tools/mirror/convert_core.h"
 #include "lib/fixture.h"
 #include "metadata/model/mirror_core.h"
-#include "plugin/host/withheld_core.h"
+#include "plugin/host/reason_core.h"
+#include "plugin/tm/tm_fate.h"
 #include "storage/log/compact_batch_core.h"
 #include "wire/marker.h"
 
@@ -212,10 +213,10 @@ static void wrong_batches_are_never_copied(void **state)
     assert_string_equal(converted(&convert, 9), "retry");
 }
 
-static void only_a_source_that_may_withhold_is_searched(void **state)
+static void the_null_of_an_older_source_is_never_copied(void **state)
 {
     struct record_header mark = {STR_LIT(CHAIN_MARK),
-                                 STR_LIT(WITHHELD_BY_ON_FETCH)};
+                                 STR_LIT(REASON_ON_FETCH_FAILED)};
     struct batch_options options = BATCH_OPTIONS;
 
     (void)state;
@@ -229,8 +230,8 @@ static void only_a_source_that_may_withhold_is_searched(void **state)
                                                            .headers_count = 1});
         assert_int_equal(batch_builder_finish(&builder, &batch), ERR_NONE);
         assert_int_equal(
-            convert_answer(&convert, batch, 1, &arena, &batch, &why), ERR_NONE);
-        assert_int_equal(convert.withheld, is_ours);
+            convert_answer(&convert, batch, 1, &arena, &batch, &why),
+            is_ours ? ERR_POLICY_VIOLATION : ERR_NONE);
     }
 }
 
@@ -245,7 +246,7 @@ int main(void)
         TEST(the_source_must_have_the_last_record),
         TEST(only_two_known_producers_can_differ),
         TEST(a_low_watermark_or_an_emptied_batch_proves_nothing),
-        TEST(only_a_source_that_may_withhold_is_searched),
+        TEST(the_null_of_an_older_source_is_never_copied),
         TEST(wrong_batches_are_never_copied),
     };
 
