@@ -8,13 +8,17 @@
 --
 -- By default the topic never has the fields. With on = "fetch" they are stored,
 -- and hidden from all consumers but those in except = { "Role:support" }. A
--- path applies to every item of the arrays on its way. A value that cannot be
--- searched is refused; on fetch it becomes null.
+-- path applies to every item of the arrays on its way.
+--
+-- In both modes, producers cannot send a value that cannot be searched, or a key
+-- that equals a hidden value. If such a value is stored already, its readers get
+-- the reason in its place.
 local rewrite = tm.json.rewrite
 local rules = {} ---@type table<string, string|boolean>
 local exempt_users = {} ---@type table<string, true>
 local exempt_roles = {} ---@type string[]
 local has_exceptions = false
+local is_on_fetch = false
 
 -- Other notations for paths. They would match nothing, and the field would leak.
 local MISTAKES = {
@@ -88,12 +92,68 @@ local function is_exempt(ctx)
   return exempt_users[ctx.principal] == true
 end
 
+-- Finds a hidden field that has the key as its value, at any depth.
+---@param value any decoded JSON
+---@param key string
+---@param path? string of the value
+---@param is_hidden? boolean
+---@return string? # the path of its rule
+local function find_key(value, key, path, is_hidden)
+  if type(value) ~= "table" then
+    return is_hidden and tostring(value) == key and path or nil
+  end
+  for name, item in pairs(value) do
+    local found
+    if is_hidden or type(name) ~= "string" then
+      found = find_key(item, key, path, is_hidden)
+    else
+      local inner = path and path .. "." .. name or name
+      local rule = rules[inner]
+      found = rule ~= nil and find_key(item, key, inner, rule ~= true)
+    end
+    if found then return found end
+  end
+end
+
+---@param text string
+---@param part string
+---@return integer
+local function count(text, part)
+  local found, at = 0, text:find(part, 1, true)
+  while at do found, at = found + 1, text:find(part, at + 1, true) end
+  return found
+end
+
+-- The path of a hidden field that the record's key would reveal.
+---@param record tidemark.Record
+---@param value string
+---@param masked string
+---@return string?
+local function find_revealed(record, value, masked)
+  local key = record.key
+  if not key or masked == value then return end
+  if key:find '^[\0"]' then
+    local decoded = record:key_json()
+    if decoded and type(decoded) ~= "table" then key = tostring(decoded) end
+  end
+  local is_number = tonumber(key) ~= nil
+  -- A short id may equal an age or a postcode by chance.
+  if key == "" or (is_number and #key < 7) then return end
+  -- Decoding is slow. Unless JSON escapes it or it is a binary number, a hidden
+  -- key is among the bytes that the mask has removed.
+  if count(value, key) == count(masked, key) and not value:find("\\", 1, true)
+    and (not is_number or value:find "^[{%[]") then
+    return
+  end
+  return find_key(record:json("", { big = "string" }), key)
+end
+
 ---@type tidemark.Serializer
 local plugin = {
   api = 1,
   kind = "serializer",
   name = "redact",
-  version = "1.3.0",
+  version = "1.4.0",
   doc = "Masks or removes fields of JSON, Avro and Protobuf",
   options = {
     mask = { type = "string[]", default = {}, doc = "Paths of fields to mask" },
@@ -106,13 +166,21 @@ local plugin = {
       doc = "Users and roles that read the fields, such as Role:support" },
   },
   on_produce = function(record)
-    local value, why = rewrite(record.value, rules)
-    return value or tm.reject("cannot redact the value: " .. why)
+    local value = record.value
+    local masked, why = rewrite(value, rules)
+    if not masked then return tm.reject("cannot redact the value: " .. why) end
+    local path = find_revealed(record, value, masked)
+    if path then
+      return tm.reject(('the key equals the hidden field "%s", and keys are \z
+        not masked: send another key, such as an id'):format(path))
+    end
+    if not is_on_fetch then return masked end
   end,
   on_fetch = function(record, ctx)
     if has_exceptions and is_exempt(ctx) then return end
     local value, why = rewrite(record.value, rules)
     if value then return value end
+    -- For null with a new mark, the broker sends the mark's text.
     local headers = record:header_list()
     table.insert(headers, { "tidemark.mark", "cannot redact the value: " .. why })
     return { value = tm.NULL, headers = headers }
@@ -133,7 +201,12 @@ function plugin.init(options, env)
   local mask = tm.json.encode(options.with)
   for _, path in ipairs(options.mask) do add_path(path, mask) end
   for _, path in ipairs(options.remove) do add_path(path, false) end
-  plugin[options.on == "fetch" and "on_produce" or "on_fetch"] = nil
+  is_on_fetch = options.on == "fetch"
+  if not is_on_fetch then
+    plugin.on_fetch = nil
+  elseif (env.topic or ""):find "%.dlq$" then
+    plugin.on_produce = nil -- dead letters are often malformed
+  end
 end
 
 -- `hides` tells a plan which options list the fields. It is inherited, because

@@ -30,9 +30,34 @@ t.test("a value that cannot be searched never passes", function()
   } do
     local record = t.record { value = sent }
     t.eq(at_rest:produce(record).verdict, "reject", sent)
-    t.eq(for_readers:fetch(record).value, nil, sent)
-    t.ok(for_readers:fetch(record).headers["tidemark.mark"])
+    t.eq(for_readers:produce(record).verdict, "reject", sent)
+    local read = for_readers:fetch(record)
+    t.ok(read.value:find "^cannot redact the value: ", sent)
+    t.eq(read.value, read.headers["tidemark.mark"])
   end
+end)
+
+t.test("a key that equals a hidden value is refused", function()
+  for key, sent in pairs {
+    ["a@b"] = '{"email":"a@b"}', ['"a@b"'] = '{"id":"a@b","email":"a@b"}',
+    ["é@b"] = '{"email":"\\u00e9@b"}', x = '[{"pin":{"old":["x"]}}]',
+    ["4111111111111111"] = '{"cards":[{},{"number":4111111111111111}]}',
+  } do
+    local record = t.record { key = key, value = sent }
+    t.eq(at_rest:produce(record).verdict, "reject", sent)
+    t.eq(for_readers:produce(record).verdict, "reject", sent)
+  end
+  for key, sent in pairs {
+    a = '{"id":"a","email":"a@b"}', ["42"] = '{"pin":42}', [""] = '{"pin":""}',
+    x = '{"cards":{"name":"x"},"pin":"\\n"}',
+  } do
+    t.eq(at_rest:produce(t.record { key = key, value = sent }).verdict, "keep")
+  end
+end)
+
+t.test("tombstones pass", function()
+  t.eq(at_rest:produce(t.record { key = "a" }).verdict, "keep")
+  t.eq(for_readers:fetch(t.record { key = "a" }).value, nil)
 end)
 
 t.test("a rule for an object wins over rules for its fields", function()
