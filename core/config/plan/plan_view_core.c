@@ -80,37 +80,6 @@ static bool plan_source_is_compacted(const struct plan_work *work,
     return (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
 }
 
-/* Notes the ids of the topics in which groups have offsets. */
-static void plan_find_readers(const struct state *state, struct map *readers)
-{
-    const struct offsets_group *group;
-    size_t at = 0;
-
-    while (offsets_next(&state->offsets, &at, &group)) {
-        for (int32_t i = 0; i < group->count; i++) {
-            const struct uuid *id = &group->topics[i].topic_id;
-
-            (void)map_put(readers, str_sub(id->bytes, sizeof(id->bytes)),
-                          readers);
-        }
-    }
-}
-
-/* Classic groups do not tell the broker their patterns. So a view gets this
- * warning if its name begins like that of a topic that groups read. */
-static bool plan_may_match_pattern(const struct plan_work *work,
-                                   const struct map *readers,
-                                   const struct plan_item *item)
-{
-    const struct topic *source =
-        topics_find(&work->input->state->topics, item->view.source);
-
-    return source != NULL && item->name.len > source->name.len &&
-           memcmp(item->name.ptr, source->name.ptr, source->name.len) == 0 &&
-           map_find(readers, str_sub(source->id.bytes,
-                                     sizeof(source->id.bytes))) != NULL;
-}
-
 /* Whether the view shows dead letters as they are. If it or its source hides
  * something, exposure_core.c checks whether that is enough. */
 static bool plan_shows_whole_letters(const struct plan_work *work,
@@ -127,51 +96,37 @@ static bool plan_shows_whole_letters(const struct plan_work *work,
 }
 
 static void plan_warn_of_view(const struct plan_work *work,
-                              const struct map *readers, struct plan_item *item)
+                              struct plan_item *item)
 {
-    bool is_new = str_is_null(item->definition_now);
+    int64_t failed = plan_failures_count(work->input->failures, item->name,
+                                         ATTACHMENT_SERIALIZER, work->arena);
 
-    if (is_new && plan_shows_whole_letters(work, item)) {
+    if (str_is_null(item->definition_now) &&
+        plan_shows_whole_letters(work, item)) {
         plan_warn(work->arena, item,
                   STR_LIT("dead letters are not masked, and an ACL with a "
                           "prefix or \"*\" allows reading this view of them"));
     }
-    if (is_new && plan_may_match_pattern(work, readers, item)) {
+    if (failed > 0 && item->view.wanted->view->stops_on_error &&
+        str_eq(plan_member(item->definition_now, STR_LIT("on_error")),
+               STR_LIT("skip"))) {
         plan_warn(work->arena, item,
                   arena_printf(work->arena,
-                               "if a group subscribes to a pattern such as "
-                               "\"%.*s.*\", it gets this "
-                               "view too, and reads these records twice",
-                               STR_ARG(item->view.source)));
-    } else if (!is_new && (item->plugins_count > 0 ||
-                           !str_eq(item->definition_now, item->definition))) {
-        plan_warn(
-            work->arena, item,
-            STR_LIT("the change applies to old offsets too, but a group does "
-                    "not go back for records that it has passed"));
-    }
-    if (!item->view.wanted->view->has_tombstones &&
-        plan_source_is_compacted(work, item->view.source)) {
-        plan_warn(
-            work->arena, item,
-            STR_LIT("the source is compacted, and readers do not learn of "
-                    "deleted keys: tombstones = true shows them"));
+                               "its plugins have failed for %lld record%s so "
+                               "far, and readers will wait at such a record: "
+                               "`tidemark plugin errors` shows why",
+                               (long long)failed, failed == 1 ? "" : "s"));
     }
 }
 
-static void plan_warn_of_views(struct plan_work *work, size_t first)
+/* Whether the cluster has the view as it is declared. An upgrade must not stop
+ * a reader, so only an apply or an edit brings the defaults of 0.12. */
+static bool plan_view_is_same(const struct plan_work *work,
+                              const struct plan_item *item)
 {
-    struct map readers = {0};
-
-    if (first < work->count) {
-        plan_find_readers(work->input->state, &readers);
-    }
-    for (size_t i = first; i < work->count; i++) {
-        if (work->items[i].kind == PLAN_VIEW) {
-            plan_warn_of_view(work, &readers, &work->items[i]);
-        }
-    }
-    map_fini(&readers);
+    return str_eq(item->definition_now, item->definition) ||
+           (work->input->is_for_broker &&
+            str_eq(item->definition_now, item->view.wanted->former_definition));
 }
 
 static void plan_compare_view(struct plan_work *work,
@@ -187,10 +142,19 @@ static void plan_compare_view(struct plan_work *work,
     } else if (!wanted->absent && wanted->serializers != NULL &&
                plan_check_view(work, wanted, view)) {
         struct plan_item *item = plan_add_view(work, PLAN_VIEW, wanted, view);
+        bool is_same = !plan_compare_lineup(work, item, wanted->serializers) &&
+                       plan_view_is_same(work, item);
 
-        if (!plan_compare_lineup(work, item, wanted->serializers) &&
-            str_eq(item->definition_now, item->definition)) {
+        if (wanted->view->lacks_choice &&
+            !(is_same && work->input->is_for_broker) &&
+            plan_source_is_compacted(work, wanted->view->from)) {
             work->count--;
+            plan_add_view(work, PLAN_ERROR, wanted, view)->why =
+                STR_LIT("its source is compacted, " TOPIC_VIEW_CHOICE);
+        } else if (is_same) {
+            work->count--;
+        } else if (!work->input->is_for_broker) {
+            plan_warn_of_view(work, item);
         }
     }
 }
@@ -241,6 +205,7 @@ static bool plan_definition_narrows(const struct plan_item *item)
             (wanted_select.len > 0 &&
              str_is_null(plan_find_missing(wanted_select, select)))) &&
            (!item->view.wanted->view->has_tombstones ||
+            !item->view.wanted->view->tests_values ||
             str_eq(plan_member(now, STR_LIT("tombstones")), STR_LIT("true")));
 }
 
@@ -347,13 +312,11 @@ static void plan_keep_sources(struct plan_work *work)
 void plan_compare_views(struct plan_work *work)
 {
     const struct settings *settings = work->input->settings;
-    size_t first = work->count;
 
     for (size_t i = 0; i < settings->view_count; i++) {
         plan_compare_view(work, &settings->views[i]);
     }
     if (!work->input->is_for_broker) {
-        plan_warn_of_views(work, first);
         plan_keep_sources(work);
     }
     plan_order_views(work);

@@ -3,6 +3,7 @@
  * plugin/view/view_take.h checks each view by itself. */
 #include "config/settings/settings_private.h"
 
+#include "plugin/host/traits_core.h"
 #include "plugin/view/view_take.h"
 #include "plugin/view/view_write.h"
 
@@ -48,8 +49,31 @@ static void views_check_name(struct settings_work *work, struct map *keys,
     }
 }
 
+/* Completes the defaults, which depend on the plugins, and writes the view. */
+static void views_define(struct view_declared *view, struct settings_view *out,
+                         struct arena *arena)
+{
+    const struct settings_lineup *own = out->serializers;
+    struct topic_view former = view->view;
+
+    for (int32_t i = 0; own != NULL && i < own->count; i++) {
+        const struct attachment_spec *spec = &own->items[i].spec;
+
+        view->view.tests_values |=
+            traits_may_filter_values(spec->files, spec->files_count);
+    }
+    if (!view->names_tombstones && view->view.tests_values) {
+        view->view.has_tombstones = false;
+        view->view.lacks_choice = true;
+    }
+    out->definition = view_write(&view->view, arena);
+    former.stops_on_error &= view->names_on_error;
+    former.has_tombstones &= view->names_tombstones;
+    out->former_definition = view_write(&former, arena);
+}
+
 static void views_check_one(struct settings_work *work,
-                            const struct view_declared *view,
+                            struct view_declared *view,
                             struct settings_view *out)
 {
     struct arena *arena = &work->out->arena;
@@ -80,7 +104,6 @@ static void views_check_one(struct settings_work *work,
                                   source->name));
     }
     out->source_partitions = source == NULL ? -1 : source->partitions;
-    out->definition = view_write(&view->view, arena);
     if (map_find(&work->widened_views, view->name) != NULL) {
         struct settings_skipped *skipped =
             ARENA_NEW(arena, struct settings_skipped);
@@ -91,6 +114,7 @@ static void views_check_one(struct settings_work *work,
     } else {
         settings_check_view_serializers(work, &serializers, out);
     }
+    views_define(view, out, arena);
 }
 
 /* A loop that fills one table again and again gives each view the last values.

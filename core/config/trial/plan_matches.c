@@ -25,6 +25,7 @@ struct matches_job {
     struct matches_chain own;
     struct look_paths paths;
     struct plan_matches *out;
+    bool has_tombstones;    /* among the records */
     struct look_feed *feed; /* in place of `paths` and `out` */
 };
 
@@ -119,6 +120,21 @@ static int32_t matches_count_failures(const struct chain_input *input)
     return count;
 }
 
+static bool matches_has_tombstone(const struct batch_header *header,
+                                  struct str batch)
+{
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, header, plan_sample_payload(batch));
+    while (record_iter_next(&iter, &record)) {
+        if (str_is_null(record.value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Looks for the view's fields in the records as the source gives them, and as
  * the view shows them, because a plugin may add a field. */
 static void matches_find_paths(struct matches_job *job,
@@ -184,6 +200,7 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
     if (plan_sample_add_codec(&job->sample, stored, &filter.source) &&
         plan_sample_cut(&job->sample, &header, payload, &arena, &batch) &&
         render_filter(&filter, batch, &header, &arena, &filtered) == ERR_NONE) {
+        job->has_tombstones |= matches_has_tombstone(&header, batch);
         job->out->records += filtered.scanned_count;
         job->out->shown += filtered.shown_count;
         job->out->failed += filtered.failures +
@@ -277,6 +294,10 @@ void plan_matches_count(const struct plan_look *look,
                                       arena);
         }
     }
+    if (job.has_tombstones && job.view.lacks_choice) {
+        item->kind = PLAN_ERROR;
+        item->why = STR_LIT("its source has tombstones, " TOPIC_VIEW_CHOICE);
+    }
     matches_close(&job.source);
     matches_close(&job.own);
     plan_sample_end(&job.sample);
@@ -345,7 +366,7 @@ static bool matches_feed_batch(void *arg, const struct batch_header *stored,
     struct arena arena = {0};
     struct str batch;
 
-    filter.source.is_for_copy = filter.keeps_failures;
+    filter.source.may_stop = true;
     for (int32_t i = 0; i < job->source.count; i++) {
         struct attachment settings = {.stage = ATTACHMENT_SERIALIZER};
 

@@ -118,6 +118,36 @@ bool traits_asks_late(const struct plugin_source_file *files, int32_t count)
     return false;
 }
 
+static bool traits_takes_null_values(struct str source)
+{
+    struct str key = STR_NULL;
+    bool is_inherited;
+    struct lexer at;
+
+    lexer_init(&at, source);
+    while (traits_next_key(&at, &key, &is_inherited)) {
+        if (str_eq(key, STR_LIT("null_values"))) {
+            lexer_next(&at);
+            return lexer_is_word(&at, "true");
+        }
+    }
+    return false;
+}
+
+bool traits_may_filter_values(const struct plugin_source_file *files,
+                              int32_t count)
+{
+    bool drops = false;
+
+    for (int32_t i = 0; i < count; i++) {
+        if (traits_takes_null_values(files[i].text)) {
+            return false;
+        }
+        drops |= lexer_has_path(files[i].text, "tm.drop");
+    }
+    return drops;
+}
+
 const char *traits_find_new_function(const struct plugin_source_file *files,
                                      int32_t count)
 {

@@ -43,6 +43,9 @@ struct traits traits_of_stored(const struct attachment *a,
 struct str traits_find_new_key(struct str source);
 /* Whether it calls tm.state.is_late. */
 bool traits_asks_late(const struct plugin_source_file *files, int32_t count);
+/* Whether it may hide a record for its value, and leaves tombstones alone. */
+bool traits_may_filter_values(const struct plugin_source_file *files,
+                              int32_t count);
 /* A function that needs level 10; NULL: it calls none. */
 const char *traits_find_new_function(const struct plugin_source_file *files,
                                      int32_t count);

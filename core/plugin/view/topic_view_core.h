@@ -16,7 +16,12 @@ struct topic_view {
     struct select select;
     bool stops_on_error; /* on_error = "stop" */
     bool has_tombstones;
-    bool has_legacy_fields; /* see FIELDS_LEVEL; not a part of its definition */
+    /* These are not parts of its definition. */
+    bool has_legacy_fields; /* see FIELDS_LEVEL */
+    /* Only of a config: `where` or a plugin may hide a record for its value, so
+     * tombstones would reveal the keys of hidden records ... */
+    bool tests_values;
+    bool lacks_choice; /* ... and the config does not set `tombstones` */
 };
 
 static inline void topic_view_set_legacy_fields(struct topic_view *view,
@@ -31,6 +36,12 @@ static inline void topic_view_set_legacy_fields(struct topic_view *view,
 bool topic_view_shows(const struct topic_view *view,
                       const struct record *record,
                       const struct condition_reader *reader);
+/* Why a view that lacks the choice is refused where tombstones matter. */
+#define TOPIC_VIEW_CHOICE                                                      \
+    "and the view tests values, which tombstones lack: write tombstones = "    \
+    "true, so that readers learn of deletions but also see the deleted keys "  \
+    "of hidden records, or tombstones = false"
+
 /* Refuses a view that a broker of this feature level could not read.
  * Errors: ERR_UNSUPPORTED_VERSION. */
 MUST_USE enum err topic_view_check_level(const struct topic_view *view,

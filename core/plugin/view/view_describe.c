@@ -63,14 +63,34 @@ static void describe_where(struct describer *d, struct str before,
     }
 }
 
+static bool describe_tests_value(struct str definition)
+{
+    struct str where =
+        describe_or(describe_member(definition, STR_LIT("where")), "{}");
+    struct jsonscan scan = {.at = where.ptr, .end = where.ptr + where.len};
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    while (jsonscan_next(&scan, &key, &value)) {
+        if (key.text.len >= strlen("value") &&
+            memcmp(key.text.ptr, "value", strlen("value")) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct str view_describe(struct str before, struct str after,
                          struct arena *arena)
 {
     struct describer d = {.arena = arena, .is_new = str_is_null(before)};
     struct str where = STR_LIT("where");
 
-    before =
-        describe_or(before, "{\"on_error\":\"skip\",\"tombstones\":false}");
+    /* A new view shows only what differs from the usual settings. */
+    before = describe_or(before,
+                         describe_tests_value(after)
+                             ? "{\"on_error\":\"stop\",\"tombstones\":false}"
+                             : "{\"on_error\":\"stop\",\"tombstones\":true}");
     writer_init(&d.w, arena, 256);
     describe_key(&d, "", STR_LIT("from"), before, after);
     describe_where(&d, describe_or(describe_member(before, where), "{}"),

@@ -172,9 +172,11 @@ static void view_take_entry(const struct given *entry,
         break;
     case VIEW_ON_ERROR:
         out->view.stops_on_error = view_take_choice(entry, "skip", "stop");
+        out->names_on_error = true;
         break;
     case VIEW_TOMBSTONES:
         out->view.has_tombstones = given_flag(entry);
+        out->names_tombstones = true;
         break;
     case VIEW_STATE:
         out->is_absent = view_take_choice(entry, "present", "absent");
@@ -186,7 +188,8 @@ static void view_take_entry(const struct given *entry,
 
 void view_take_one(const struct given *given, struct view_declared *out)
 {
-    *out = (struct view_declared){.place = given->value->place};
+    *out = (struct view_declared){.place = given->value->place,
+                                  .view.stops_on_error = true};
     if (given->value->kind != VALUE_MAP) {
         given_refuse(given,
                      "expected a table such as { from = \"orders\", where "
@@ -198,6 +201,10 @@ void view_take_one(const struct given *given, struct view_declared *out)
         struct given entry = given_entry(given, i);
 
         view_take_entry(&entry, out);
+    }
+    out->view.tests_values = where_tests_value(&out->view.where);
+    if (!out->names_tombstones) {
+        out->view.has_tombstones = !out->view.tests_values;
     }
     if (str_is_null(out->view.from) && !out->is_absent) {
         given_miss(given, "the source is missing: add from = \"TOPIC\"");

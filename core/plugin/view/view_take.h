@@ -10,6 +10,8 @@ struct view_declared {
     struct value_place place; /* its file is borrowed from the config */
     bool is_absent;           /* then `view` may lack its source */
     struct topic_view view;
+    bool names_on_error; /* otherwise `view` has the default */
+    bool names_tombstones;
     /* Borrowed from the config, and not checked; NULL: it has none. */
     const struct value *serializers;
 };

@@ -2,7 +2,7 @@
  *
  * It is JSON in the shape of the config, without serializers and state:
  *
- *   {"from":"orders","on_error":"skip","select":["id"],"tombstones":false,
+ *   {"from":"orders","on_error":"stop","select":["id"],"tombstones":false,
  *    "where":{"value.country":["DE","FR"],"value.total":{"min":100}}}
  *
  * Names and lists are sorted, and a single value is a list. So two spellings of

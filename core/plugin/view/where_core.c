@@ -302,6 +302,17 @@ bool where_matches_key_fields(const struct where *where, struct str key,
                                  marks, reader);
 }
 
+bool where_tests_value(const struct where *where)
+{
+    for (size_t i = 0; i < where->count; i++) {
+        if (where->conditions[i].place == CONDITION_VALUE ||
+            where->conditions[i].place == CONDITION_JSON) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool where_matches(const struct where *where, const struct record *record,
                    const struct condition_reader *reader)
 {

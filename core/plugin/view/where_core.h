@@ -33,6 +33,8 @@ struct where {
 struct where where_compile(const struct condition *conditions, size_t count,
                            struct arena *arena);
 
+/* Whether a condition tests the value or a field of it. */
+bool where_tests_value(const struct where *where);
 /* Whether all conditions hold. A tombstone meets no condition on the value. */
 bool where_matches(const struct where *where, const struct record *record,
                    const struct condition_reader *reader);
