@@ -239,6 +239,7 @@ static void plan_warn_of_sources(struct plan_work *work, struct map *sources)
         struct plan_item *source = map_remove(sources, view->view_of);
 
         if (source != NULL && source->warnings_count == 0 &&
+            source->reveals.len == 0 &&
             !plan_only_appends(source) && !plan_masks_no_less(work, source)) {
             plan_warn(work->arena, source,
                       STR_LIT("the topic has views: if its serializers mask "
@@ -325,11 +326,9 @@ void plan_compare_views(struct plan_work *work)
 
         plan_warn_of_masks(work, item);
         if (item->kind == PLAN_VIEW && !str_is_null(item->definition_now) &&
-            !plan_definition_narrows(item)) {
-            plan_warn(
-                work->arena, item,
-                STR_LIT(
-                    "its readers may get records or fields that it hides now"));
+            item->reveals.len == 0 && !plan_definition_narrows(item)) {
+            item->reveals = STR_LIT(
+                "its readers may get records or fields that it hides now");
         }
     }
 }
