@@ -35,6 +35,7 @@ struct plan_look {
     struct state state;
     const struct registry *registry; /* for trials; with the planned versions */
     bool is_remote; /* the caller sets it: all logs are on other machines */
+    bool allow_reveal; /* likewise: --allow-reveal */
     int64_t now_ms; /* when it was opened; since 1970 */
     struct db *db;  /* private from here on */
     const struct plan_asker *asker;

@@ -115,6 +115,7 @@ enum err planned_compare(struct planned *out, struct why *why)
         plan_look_close(&out->look);
         return err;
     }
+    out->look.allow_reveal = input.allow_reveal;
     input.now_ms = out->look.now_ms;
     input.lacks_mirrors = plan_look_lacks_mirrors(&out->look);
     out->input = input;
