@@ -75,7 +75,7 @@ struct worker_table {
     struct state_store *store; /* of the state */
     struct lookup_table *rows; /* of a lookup */
     struct schema_lookup schemas;
-    bool has_logged_withheld;
+    bool has_old_null; /* see reason_is_old_null() */
     char *checkpoint; /* of the state's last record with the empty key */
 };
 

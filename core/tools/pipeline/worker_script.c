@@ -5,7 +5,7 @@
 #include "base/must.h"
 #include "plugin/attach/runner.h"
 #include "plugin/host/message.h"
-#include "plugin/host/withheld_core.h"
+#include "plugin/host/reason_core.h"
 #include "plugin/route/letter_core.h"
 #include "plugin/tm/tm_log.h"
 #include "tools/dlq/dlq_letter_core.h"
@@ -173,11 +173,12 @@ static enum err worker_add_letter(struct worker *worker,
     return err;
 }
 
-/* An older leader does not clarify marks, so any last mark counts beside it. */
+/* Leaders before 0.12 send null if a plugin fails. Those before 0.10 do not
+ * add their own mark, so any last mark counts beside them. */
 static bool worker_is_withheld(const struct worker *worker,
                                const struct record *record)
 {
-    return withheld_is_evident(record) ||
+    return reason_is_old_null(record) ||
            (dlq_letter_is_withheld(record) &&
             jsontree_member(worker->input, "may_have_older_leaders")->whole !=
                 0);

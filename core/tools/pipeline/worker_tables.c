@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/units.h"
-#include "plugin/host/withheld_core.h"
+#include "plugin/host/reason_core.h"
 #include "tools/pipeline/state_record_core.h"
 #include "wire/checkpoint_record.h"
 #include <inttypes.h>
@@ -44,31 +44,13 @@ static bool worker_take_state(void *arg, const struct receiver_record *record)
     return worker_table_has_room(table);
 }
 
-static void worker_table_log_withheld(struct worker_table *table,
-                                      const struct receiver_record *record)
-{
-    struct arena arena = {0};
-
-    table->has_logged_withheld = true;
-    worker_report_log(
-        NULL, TRACE_WARN,
-        arena_printf(&arena,
-                     "a plugin of the lookup \"%.*s\" has withheld the value "
-                     "at partition %d, offset %" PRId64
-                     ", so tm.lookup gives nil for such keys; correct that "
-                     "plugin, then pause and resume the pipeline",
-                     STR_ARG(table->receiver.topic), record->partition,
-                     record->offset));
-    arena_reset(&arena);
-}
-
-/* A withheld value removes its key, because the earlier value is outdated. */
 static bool worker_take_row(void *arg, const struct receiver_record *record)
 {
     struct worker_table *table = arg;
 
-    if (!table->has_logged_withheld && withheld_is_evident(record->record)) {
-        worker_table_log_withheld(table, record);
+    if (reason_is_old_null(record->record)) {
+        table->has_old_null = true;
+        return false;
     }
     lookup_table_load(
         table->rows,
@@ -104,6 +86,13 @@ static enum err worker_table_read(struct worker_table *table)
                 part->end = part->stable_end;
             }
         }
+    }
+    if (table->has_old_null) {
+        return why_set(&worker->why, ERR_INVALID,
+                       "a plugin of the lookup \"%.*s\" fails for a record, and "
+                       "a broker before 0.12 sends null for it: correct that "
+                       "plugin, or finish the upgrade",
+                       STR_ARG(receiver->topic));
     }
     /* Without room, the reading has ended early and must fail. */
     if (table->rows != NULL && worker_table_has_room(table)) {
