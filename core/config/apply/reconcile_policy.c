@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "config/apply/policy_change.h"
+#include "config/plan/exposure_core.h"
 #include "config/plan/policy_password.h"
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_order_core.h"
@@ -123,6 +124,34 @@ static void policy_warn(struct reconcile_policy *own,
     }
 }
 
+/* Only `tidemark apply --allow-reveal` gives hidden data a new reader. */
+static struct policy_plan policy_drop_reveals(struct reconcile_policy *own,
+                                              struct policy_plan selected,
+                                              size_t *warnings)
+{
+    bool *is_revealing = arena_array(&own->arena, selected.count, sizeof(bool));
+    struct plan_warnings found = {0};
+    size_t count = 0;
+
+    if (policy_count_changes(&selected) > 0) {
+        found = exposure_of_policy(own->options.flow_before, own->auth,
+                                   &selected, is_revealing, &own->arena);
+    }
+    for (size_t i = 0; i < selected.count; i++) {
+        if (is_revealing[i]) {
+            policy_warn(own, &selected.items[i], warnings);
+        } else {
+            selected.items[count++] = selected.items[i];
+        }
+    }
+    for (size_t i = 0;
+         own->conflicts == 0 && own->changed == NULL && i < found.count; i++) {
+        trace(TRACE_WARN, "%s; that needs `tidemark apply --allow-reveal`",
+              escape_text(&own->arena, found.texts[i]).ptr);
+    }
+    return policy_order_slice(&selected, 0, count);
+}
+
 static void policy_prepare(struct reconcile_policy *own,
                            struct policy_plan selected)
 {
@@ -147,6 +176,7 @@ static void policy_select(struct work *work)
     struct policy_plan plan = policy_compare(
         &wanted, own->auth, POLICY_OF_ANY_CONFIG, false, &own->arena);
     struct str missing_user = STR_NULL; /* its roles follow it */
+    struct policy_plan selected;
     size_t warnings = 0;
     size_t count = 0;
 
@@ -176,6 +206,8 @@ static void policy_select(struct work *work)
             plan.items[count++] = *item;
         }
     }
+    selected = policy_drop_reveals(own, policy_order_slice(&plan, 0, count),
+                                   &warnings);
     if (plan.withheld > 0 && own->conflicts == 0 && own->changed == NULL) {
         trace(TRACE_ERROR, "%s: %s", reconcile_log_path(own->options.settings),
               policy_withheld_text(&plan, &own->arena).ptr);
@@ -188,7 +220,7 @@ static void policy_select(struct work *work)
               reconcile_log_path(own->options.settings), warnings,
               warnings == 1 ? "" : "s");
     }
-    policy_prepare(own, policy_order_slice(&plan, 0, count));
+    policy_prepare(own, selected);
 }
 
 static bool policy_may_retry(struct reconcile_policy *own)

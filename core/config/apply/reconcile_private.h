@@ -89,8 +89,8 @@ void reconcile_policy_start_early(const struct reconcile_options *options,
 /* reconcile_alerts.c: makes options->done first store the alerts. */
 void reconcile_append_alerts(struct reconcile_options *options);
 
-/* reconcile_exposure.c: makes options->done first log the new readers of hidden
- * data. Call it before the first change. */
+/* reconcile_exposure.c: sets options->flow_before, which lasts until done. Call
+ * it before the first change. */
 void reconcile_watch_exposure(struct reconcile_options *options);
 
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */

@@ -89,6 +89,7 @@ static void builder_set_pipeline(struct builder *b,
     node->has_processor = !str_is_null(pipeline->processor.plugin);
     node->nests_sources =
         (pipeline->processor.flags & ATTACHMENT_NESTS_SOURCES) != 0;
+    node->pipeline = pipeline;
     node->lineage = lineage_of(lineage_pipeline(pipeline), b->arena);
 }
 
@@ -200,7 +201,7 @@ static bool builder_has_letters(const struct builder *b,
     struct str name = topic_name_of_dead_letters(topic->name, room);
 
     return !str_is_null(name) &&
-           (dataflow_diverts(topic) ||
+           (topic->serializers_divert || topic->partitioner_diverts ||
             topics_find(&b->state->topics, name) != NULL ||
             (b->has_queue_letters &&
              str_is_null(pipeline_owner_name(topic->name))));
@@ -222,18 +223,26 @@ static void builder_link(struct builder *b, struct dataflow_node *node)
         struct dataflow_node *from = lineage_is_input(link) ? other : node;
 
         *ARRAY_PUSH_LEAN(b->arena, from->edges, from->edges_count) =
-            (struct dataflow_edge){link->role, from == node ? other : node};
-        if (link->role == LINEAGE_SOURCE && node->resource == RESOURCE_VIEW) {
+            (struct dataflow_edge){
+                link->role, from == node ? other : node,
+                node->pipeline != NULL &&
+                    pipeline_opens(node->pipeline, link->topic)};
+        if (node->resource == RESOURCE_VIEW) {
             node->source = other;
-        } else if (link->role == LINEAGE_SOURCE) {
-            *ARRAY_PUSH_LEAN(b->arena, node->sources, node->sources_count) =
+        } else if (node->resource == RESOURCE_TOPIC) {
+            other->letters_of = node;
+        } else if (lineage_is_input(link)) {
+            *ARRAY_PUSH_LEAN(b->arena, node->inputs, node->inputs_count) =
                 other;
-        } else if (link->role == LINEAGE_TARGET) {
+            node->sources_count += link->role == LINEAGE_SOURCE;
+        } else {
             *ARRAY_PUSH_LEAN(b->arena, other->writers, other->writers_count) =
                 node;
         }
     }
-    node->lineage = (struct lineage){0}; /* it borrows from the state */
+    /* These borrow from the state. */
+    node->lineage = (struct lineage){0};
+    node->pipeline = NULL;
 }
 
 static int dataflow_order(const void *a, const void *b)

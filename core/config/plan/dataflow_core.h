@@ -10,15 +10,10 @@
 #include "metadata/model/lineage_core.h"
 #include "plugin/host/hiding_core.h"
 
-/* A field of a source that a processor makes the key in its first target. */
-struct dataflow_key {
-    const struct dataflow_node *source;
-    struct str path;
-};
-
 struct dataflow_edge {
     enum lineage_role role;
     struct dataflow_node *to;
+    bool is_open; /* the pipeline lists this output in `open` */
 };
 
 struct dataflow_node {
@@ -33,15 +28,18 @@ struct dataflow_node {
     bool filters;       /* a view with `where`, or with plugins besides masks */
     struct str select;  /* of a view, as a JSON array; empty: it has none */
     struct dataflow_node *source; /* of a view */
-    struct dataflow_edge *edges;  /* to the nodes that get its records */
+    /* Of TOPIC.dlq: TOPIC, whose masks apply to it too. */
+    const struct dataflow_node *letters_of;
+    struct dataflow_edge *edges; /* to the nodes that get its records */
     size_t edges_count;
-    const struct dataflow_node **sources; /* of a pipeline, in their order */
+    /* Of a pipeline: its sources in their order, and then its lookups. */
+    const struct dataflow_node **inputs;
+    size_t inputs_count;
     size_t sources_count;
-    const struct dataflow_node **writers; /* the pipelines with this target */
+    const struct dataflow_node **writers; /* the pipelines with this output */
     size_t writers_count;
-    struct dataflow_key *keys; /* see dataflow_note_keys() */
-    size_t keys_count;
-    struct lineage lineage; /* private */
+    const struct pipeline *pipeline; /* private from here on */
+    struct lineage lineage;
 };
 
 struct dataflow {
@@ -64,12 +62,5 @@ const struct dataflow_node *dataflow_find(const struct dataflow *flow,
  * resource, directly or not, and also that topic or view itself. */
 void dataflow_add_downstream(const struct dataflow *flow, struct str name,
                              struct map *names);
-
-/* Whether produced records can reach the dead letters before they are masked.
- */
-static inline bool dataflow_diverts(const struct dataflow_node *topic)
-{
-    return topic->serializers_divert || topic->partitioner_diverts;
-}
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/jsonpath.h"
+#include "config/plan/plan_private.h"
 
 /* Joins of joins multiply the ways, and a broker's plan may have a cycle. */
 enum { READS_STEPS_MAX = 200 };
@@ -88,22 +89,6 @@ struct hiding_reader dataflow_pipeline_reader(const struct auth *auth,
     return reader;
 }
 
-void dataflow_note_keys(struct dataflow *flow,
-                        const struct dataflow_reads *reads)
-{
-    struct dataflow_node *node = map_find(&flow->by_name, reads->name);
-
-    for (size_t i = 0; node != NULL && i < node->sources_count; i++) {
-        struct reads_paths paths = reads_list(
-            reads, PLUGIN_OPTION_KEY, i, node->sources_count, &flow->arena);
-
-        for (size_t j = 0; j < paths.count; j++) {
-            *ARRAY_PUSH_LEAN(&flow->arena, node->keys, node->keys_count) =
-                (struct dataflow_key){node->sources[i], paths.items[j].path};
-        }
-    }
-}
-
 /* --- masked fields --- */
 
 /* reader: NULL for a partitioner, which no mask at a fetch concerns. */
@@ -155,7 +140,7 @@ static bool reads_search_writer(struct reads_search *s,
 
     for (size_t i = 0;
          (nests || !writer->has_processor) && i < writer->sources_count; i++) {
-        const struct dataflow_node *source = writer->sources[i];
+        const struct dataflow_node *source = writer->inputs[i];
         struct str inner = nests ? reads_leave_name(path, source->name) : path;
 
         if (inner.len > 0 && reads_search_source(s, writer, source, inner)) {
@@ -233,11 +218,205 @@ struct str dataflow_find_masked_read(const struct dataflow *flow,
 
             s.steps = 0;
             if (is_pipeline
-                    ? reads_search_source(&s, node, node->sources[i], path)
+                    ? reads_search_source(&s, node, node->inputs[i], path)
                     : reads_find_mask(&s, node, path, NULL)) {
                 return reads_describe(&s, &paths.items[j]);
             }
         }
     }
     return STR_NULL;
+}
+
+/* --- unmasked fields --- */
+
+enum { SECRETS_LAYERS = 3 };
+
+struct secrets_search {
+    const struct auth *auth;
+    struct arena *arena;
+    struct map seen; /* the pipelines; a broker's plan may have a cycle */
+    struct dataflow_secrets found;
+};
+
+/* The nodes whose masks apply to the readers of a place, or NULLs. */
+static void secrets_list_layers(const struct dataflow_node *place,
+                                const struct dataflow_node **out)
+{
+    out[0] = place;
+    out[1] = place->source;
+    out[2] = (place->source != NULL ? place->source : place)->letters_of;
+}
+
+/* Whether the `select` of a view may let the field through. */
+static bool secrets_are_selected(const struct dataflow_node *place,
+                                 struct str field)
+{
+    struct jsonscan list = plan_texts(place->select);
+    struct str path;
+
+    while (!str_is_null(field) && plan_next_text(&list, &path)) {
+        if (hiding_reach(path, field) != HIDING_APART) {
+            return true;
+        }
+    }
+    return place->select.len == 0 || str_is_null(field);
+}
+
+/* Whether the reader gets the field of this mask, despite all other masks. */
+static bool secrets_are_shown(const struct dataflow_node *const *layers,
+                              const struct hiding *mask,
+                              const struct hiding_reader *reader)
+{
+    if (!mask->at_fetch || !hiding_exempts(mask->except, reader)) {
+        return false;
+    }
+    for (int i = 0; !str_is_null(mask->field) && i < SECRETS_LAYERS; i++) {
+        for (size_t j = 0; layers[i] != NULL && j < layers[i]->masks.count;
+             j++) {
+            const struct hiding *other = &layers[i]->masks.items[j];
+
+            /* A mask on produce leaves the records from before it. */
+            if (other->at_fetch && !str_is_null(other->field) &&
+                hiding_covers(other->field, mask->field, false) &&
+                !hiding_exempts(other->except, reader)) {
+                return false;
+            }
+        }
+    }
+    return secrets_are_selected(layers[0], mask->field);
+}
+
+static void secrets_add_input(struct secrets_search *s,
+                              const struct dataflow_node *pipeline, size_t at)
+{
+    struct hiding_reader reader =
+        dataflow_pipeline_reader(s->auth, pipeline->name, s->arena);
+    const struct dataflow_node *layers[SECRETS_LAYERS];
+
+    secrets_list_layers(pipeline->inputs[at], layers);
+    for (int i = 0; i < SECRETS_LAYERS; i++) {
+        for (size_t j = 0; layers[i] != NULL && j < layers[i]->masks.count;
+             j++) {
+            const struct hiding *mask = &layers[i]->masks.items[j];
+
+            if (secrets_are_shown(layers, mask, &reader)) {
+                *ARRAY_PUSH_LEAN(s->arena, s->found.items, s->found.count) =
+                    (struct dataflow_secret){
+                        pipeline, layers[i], mask,
+                        at < pipeline->sources_count ? (int32_t)at : -1};
+            }
+        }
+    }
+}
+
+static bool secrets_are_opened(const struct dataflow_node *writer,
+                               const struct dataflow_node *output)
+{
+    for (size_t i = 0; i < writer->edges_count; i++) {
+        if (writer->edges[i].to == output) {
+            return writer->edges[i].is_open;
+        }
+    }
+    return false;
+}
+
+static void secrets_add_pipeline(struct secrets_search *s,
+                                 const struct dataflow_node *pipeline);
+
+// NOLINTNEXTLINE(misc-no-recursion): it visits each pipeline once
+static void secrets_add_place(struct secrets_search *s,
+                              const struct dataflow_node *place)
+{
+    const struct dataflow_node *topic =
+        place->source != NULL ? place->source : place;
+    const struct dataflow_node *layers[SECRETS_LAYERS];
+
+    secrets_list_layers(place, layers);
+    for (int i = 0; i < SECRETS_LAYERS; i++) {
+        if (layers[i] != NULL && layers[i]->masks.count > 0) {
+            return;
+        }
+    }
+    topic = topic->letters_of != NULL ? topic->letters_of : topic;
+    for (size_t i = 0; i < topic->writers_count; i++) {
+        if (!secrets_are_opened(topic->writers[i], topic)) {
+            secrets_add_pipeline(s, topic->writers[i]);
+        }
+    }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): it visits each pipeline once
+static void secrets_add_pipeline(struct secrets_search *s,
+                                 const struct dataflow_node *pipeline)
+{
+    if (map_put(&s->seen, pipeline->name, s) != NULL) {
+        return;
+    }
+    for (size_t i = 0; i < pipeline->inputs_count; i++) {
+        size_t first;
+
+        secrets_add_input(s, pipeline, i);
+        first = s->found.count;
+        secrets_add_place(s, pipeline->inputs[i]);
+        for (; first < s->found.count; first++) {
+            s->found.items[first].pipeline = pipeline;
+            s->found.items[first].source = -1;
+        }
+    }
+}
+
+struct dataflow_secrets
+dataflow_list_secrets(const struct dataflow_node *pipeline,
+                      const struct auth *auth, struct arena *arena)
+{
+    struct secrets_search s = {.auth = auth, .arena = arena};
+
+    secrets_add_pipeline(&s, pipeline);
+    map_fini(&s.seen);
+    return s.found;
+}
+
+struct dataflow_secrets
+dataflow_list_unmasked(const struct dataflow_node *place,
+                       const struct auth *auth, struct arena *arena)
+{
+    struct secrets_search s = {.auth = auth, .arena = arena};
+
+    secrets_add_place(&s, place);
+    map_fini(&s.seen);
+    return s.found;
+}
+
+bool dataflow_makes_key(const struct dataflow_secret *secret,
+                        const struct settings_plugin *processor,
+                        struct arena *arena)
+{
+    const struct dataflow_reads reads = {.plugin = processor,
+                                         .options = processor->spec.options};
+    struct reads_paths paths = {0};
+
+    if (secret->source >= 0 && !str_is_null(secret->mask->field)) {
+        paths = reads_list(&reads, PLUGIN_OPTION_KEY, (size_t)secret->source,
+                           secret->pipeline->sources_count, arena);
+    }
+    for (size_t i = 0; i < paths.count; i++) {
+        if (hiding_reach(paths.items[i].path, secret->mask->field) !=
+            HIDING_APART) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *dataflow_name_secret(const struct dataflow_secret *secret,
+                                 struct arena *arena)
+{
+    struct str field = secret->mask->field;
+    const char *guard = secret->guard->name.ptr;
+
+    return (str_is_null(field)
+                ? arena_printf(arena, "the masked data of %s", guard)
+                : arena_printf(arena, "the masked \"%s\" of %s", field.ptr,
+                               guard))
+        .ptr;
 }

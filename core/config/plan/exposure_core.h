@@ -1,9 +1,9 @@
 /* exposure_core.h - finds the readers that a change gives hidden data.
  *
- * A topic's mask hides a field from everybody but its exceptions. A view hides
- * data from those of its readers that may not read its source. `plan`, the
- * commands of security, a start and SIGHUP all get their warnings here.
- * Pure; any thread. */
+ * Readers get such data in two ways. They read an unmasked output of a pipeline
+ * that a mask exempts. Or they read both a view and the records behind it.
+ * `plan`, the commands of security, a start and SIGHUP all ask here.
+ * Pure; any thread. The texts are in the arena, and are not escaped. */
 #ifndef PLAN_EXPOSURE_CORE_H
 #define PLAN_EXPOSURE_CORE_H
 
@@ -16,10 +16,18 @@ struct exposure_side {
     const struct auth *auth;
 };
 
-/* Call dataflow_note_keys() for both sides first. The warnings are in the
- * arena, and are not escaped. */
-struct plan_warnings exposure_compare(const struct exposure_side *before,
-                                      const struct exposure_side *after,
-                                      struct arena *arena);
+/* Describes the readers to which a new or changed view or pipeline gives hidden
+ * data; null: there are none. Both sides count with the rights of `after`. */
+struct str exposure_of_resource(const struct exposure_side *before,
+                                const struct exposure_side *after,
+                                struct str name, struct arena *arena);
+
+/* The same for changes of security. flow and auth: before these changes.
+ * is_revealing: gets true for each item that causes a finding; may be NULL. */
+struct plan_warnings exposure_of_policy(const struct dataflow *flow,
+                                        const struct auth *auth,
+                                        const struct policy_plan *policy,
+                                        bool *is_revealing,
+                                        struct arena *arena);
 
 #endif

@@ -11,15 +11,9 @@
 static const struct plan_item *
 companions_find_owner(const struct plan_work *work, struct str name)
 {
-    for (size_t i = 0; i < work->count; i++) {
-        const struct plan_item *item = &work->items[i];
+    const struct plan_item *item = plan_find_item(work, PLAN_DELETE, name);
 
-        if ((item->kind == PLAN_DELETE || item->kind == PLAN_ERROR) &&
-            str_eq(item->name, name)) {
-            return item;
-        }
-    }
-    return NULL;
+    return item != NULL ? item : plan_find_item(work, PLAN_ERROR, name);
 }
 
 /* Whether no topic and no pipeline has the name after the plan. */

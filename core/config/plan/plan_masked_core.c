@@ -38,18 +38,6 @@ static struct hiding_reader masked_reader(void *arg, struct str pipeline,
     return (struct hiding_reader){reader.name, roles, (int32_t)count};
 }
 
-/* NULL: the plan does not change that plugin. */
-static struct plan_item *masked_find_item(const struct plan_work *work,
-                                          enum plan_kind kind, struct str name)
-{
-    for (size_t i = 0; i < work->count; i++) {
-        if (work->items[i].kind == kind && str_eq(work->items[i].name, name)) {
-            return &work->items[i];
-        }
-    }
-    return NULL;
-}
-
 /* Null: the plugin gets its fields unmasked. */
 static struct str masked_find(struct masked_work *m, bool is_after,
                               struct str name,
@@ -83,7 +71,7 @@ static void masked_check_processor(struct masked_work *m, struct str name,
     if (str_is_null(text)) {
         return;
     }
-    item = masked_find_item(work, PLAN_PIPELINE, name);
+    item = plan_find_item(work, PLAN_PIPELINE, name);
     if (now != NULL && str_eq(now->processor.plugin, wanted->spec.plugin) &&
         !str_is_null(
             masked_find(m, false, name, wanted, now->processor.options))) {
@@ -114,10 +102,10 @@ static void masked_check_partitioner(struct masked_work *m, struct str name,
     if (str_is_null(text)) {
         return;
     }
-    item = masked_find_item(work, PLAN_PLUGIN, name);
+    item = plan_find_item(work, PLAN_PLUGIN, name);
     if (item == NULL) { /* a new topic must not be created without its mask */
-        item = masked_find_item(work, topic == NULL ? PLAN_CREATE : PLAN_LINEUP,
-                                name);
+        item = plan_find_item(work, topic == NULL ? PLAN_CREATE : PLAN_LINEUP,
+                              name);
     }
     if (item == NULL) {
         return;
@@ -170,4 +158,5 @@ void plan_check_masked_reads(struct plan_work *work)
     }
     dataflow_fini(&m.before);
     dataflow_fini(&m.after);
+    plan_check_exposure(work);
 }

@@ -1,8 +1,10 @@
-/* plan_masks_core.c - warns of serializers that would hide less.
+/* plan_masks_core.c - finds serializers that would hide less.
  *
  * A plugin's `hides` names the options that list its fields, and its option
- * `except` lists the readers that see them. Every other plugin that runs at a
- * fetch may hide something too. */
+ * `except` lists the readers that see them. Weakening such a mask needs
+ * --allow-reveal, and so does each change of a view's plugin that runs at a
+ * fetch. Another plugin of a topic has not said that it hides anything, so it
+ * gets a warning. */
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
@@ -10,6 +12,15 @@
 #include "plugin/host/hiding_core.h"
 
 enum { MASKS_SHOWN_BYTES = 1000 };
+
+static void masks_reveal(struct arena *arena, struct plan_item *item,
+                         struct str text)
+{
+    item->reveals =
+        item->reveals.len == 0
+            ? text
+            : arena_printf(arena, "%s; %s", item->reveals.ptr, text.ptr);
+}
 
 /* Whether the option is not set, or is a list of texts. */
 static bool masks_is_list(struct str options, struct str name)
@@ -60,7 +71,7 @@ static const char *masks_list_uncovered(const struct attachment *now,
     return text.ptr;
 }
 
-/* Warns of uncovered fields and new exceptions. Returns false if the options do
+/* Reports uncovered fields and new exceptions. Returns false if the options do
  * not tell whether the plugin hides less. wanted: NULL if it stops running. */
 static bool masks_compare_options(struct arena *arena, struct plan_item *item,
                                   const struct attachment *now,
@@ -74,12 +85,12 @@ static bool masks_compare_options(struct arena *arena, struct plan_item *item,
     const char *fields = masks_list_uncovered(now, traits, wanted, arena);
 
     if (fields[0] != '\0') {
-        plan_warn(arena, item,
-                  arena_printf(arena, "%s no longer hides%s", now->plugin.ptr,
-                               fields));
+        masks_reveal(arena, item,
+                     arena_printf(arena, "%s no longer hides%s",
+                                  now->plugin.ptr, fields));
     }
     if (!str_is_null(reader)) {
-        plan_warn(
+        masks_reveal(
             arena, item,
             arena_printf(arena,
                          "%s hides nothing from new exceptions, such as %.*s",
@@ -169,8 +180,9 @@ static void masks_compare(const struct plan_work *work, struct plan_item *item,
         text = "hides fields, which new records may keep after this change";
     }
     if (text != NULL) {
-        plan_warn(arena, item,
-                  arena_printf(arena, "%s %s", now->plugin.ptr, text));
+        (traits.hides || item->resource == RESOURCE_VIEW ? masks_reveal
+                                                         : plan_warn)(
+            arena, item, arena_printf(arena, "%s %s", now->plugin.ptr, text));
     }
 }
 
@@ -203,15 +215,27 @@ static void masks_check_failures(const struct plan_work *work,
     }
     traits = settings_traits(pair->wanted);
     if (traits.hides && !traits.is_guess) {
-        plan_warn(work->arena, item,
-                  arena_printf(work->arena,
-                               "%s = \"%s\" lets a record through unmasked if "
-                               "%s fails for it: remove that setting",
-                               (spec->flags & ATTACHMENT_HAS_ON_FETCH) != 0
-                                   ? "on_fetch_error"
-                                   : "on_error",
-                               word.ptr, spec->plugin.ptr));
+        (pair->attached != NULL && !plan_item_is_new(item) ? masks_reveal
+                                                           : plan_warn)(
+            work->arena, item,
+            arena_printf(work->arena,
+                         "%s = \"%s\" lets a record through unmasked if "
+                         "%s fails for it: remove that setting",
+                         (spec->flags & ATTACHMENT_HAS_ON_FETCH) != 0
+                             ? "on_fetch_error"
+                             : "on_error",
+                         word.ptr, spec->plugin.ptr));
     }
+}
+
+/* The masks of a deleted topic still hide its dead letters. */
+static bool masks_have_records(const struct plan_work *work,
+                               const struct plan_item *item)
+{
+    return !plan_item_is_new(item) ||
+           topics_find(&work->input->state->topics,
+                       arena_printf(work->arena, "%.*s.dlq",
+                                    STR_ARG(item->name))) != NULL;
 }
 
 void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item)
@@ -229,7 +253,7 @@ void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item)
         if (pair->attached != NULL &&
             pair->attached->stage == ATTACHMENT_SERIALIZER &&
             pair->attached->mode == ATTACHMENT_LIVE &&
-            !plan_item_is_new(item)) {
+            masks_have_records(work, item)) {
             masks_compare(work, item, pair);
         }
     }
@@ -250,40 +274,7 @@ bool plan_masks_no_less(const struct plan_work *work,
     }
     copy.warnings = NULL;
     copy.warnings_count = 0;
+    copy.reveals = STR_NULL;
     plan_warn_of_masks(work, &copy);
-    return copy.warnings_count == 0;
-}
-
-static bool masks_exempts(const struct state *state,
-                          const struct lineup *serializers, struct str role)
-{
-    const struct hiding_reader reader = {.roles = &role, .roles_count = 1};
-
-    for (int32_t i = 0; i < lineup_count(serializers); i++) {
-        const struct attachment *at = &serializers->items[i];
-        struct str except = plan_member(at->options, STR_LIT("except"));
-
-        if (at->mode == ATTACHMENT_LIVE && hiding_exempts(except, &reader) &&
-            traits_of_stored(at, state->plugins).hides) {
-            return true;
-        }
-    }
-    return false;
-}
-
-struct str plan_find_unmasked(const struct state *state, struct str role)
-{
-    struct topic *topic;
-
-    for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
-        if (masks_exempts(state, topic->serializers, role)) {
-            return topic->name;
-        }
-    }
-    for (size_t at = 0; topics_next_view(&state->topics, &at, &topic);) {
-        if (masks_exempts(state, topic->serializers, role)) {
-            return topic->name;
-        }
-    }
-    return STR_NULL;
+    return copy.warnings_count == 0 && copy.reveals.len == 0;
 }

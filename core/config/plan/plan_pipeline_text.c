@@ -27,8 +27,8 @@ static struct str plan_names_text(const struct str *names, int32_t count,
     return text;
 }
 
-static const char *const plan_pipeline_keys[] = {"from",  "to",     "lookup",
-                                                 "start", "paused", "memory"};
+static const char *const plan_pipeline_keys[] = {
+    "from", "to", "lookup", "open", "start", "paused", "memory"};
 
 /* out: a value for each key. An empty definition gives the defaults. */
 static void plan_pipeline_values(struct str definition, struct arena *arena,
@@ -42,6 +42,7 @@ static void plan_pipeline_values(struct str definition, struct arena *arena,
     *out++ = is_valid ? plan_names_text(p.targets, p.targets_count, arena)
                       : STR_LIT("");
     *out++ = plan_names_text(p.lookups, is_valid ? p.lookups_count : 0, arena);
+    *out++ = plan_names_text(p.open, is_valid ? p.open_count : 0, arena);
     *out++ = str_of(p.starts_at_end ? "end" : "first");
     *out++ = str_of(p.is_paused ? "true" : "false");
     *out = str_of(units_size_text(arena, p.memory_bytes));

@@ -34,6 +34,19 @@ struct plan_item *plan_add_topic(struct plan_work *work, enum plan_kind kind,
                                  const struct settings_topic *wanted,
                                  const struct topic *topic, const char *part);
 
+/* NULL: the plan has no such item. */
+static inline struct plan_item *plan_find_item(const struct plan_work *work,
+                                               enum plan_kind kind,
+                                               struct str name)
+{
+    for (size_t i = 0; i < work->count; i++) {
+        if (work->items[i].kind == kind && str_eq(work->items[i].name, name)) {
+            return &work->items[i];
+        }
+    }
+    return NULL;
+}
+
 /* Adds a warning to the item. text: in the arena. */
 void plan_warn(struct arena *arena, struct plan_item *item, struct str text);
 
@@ -94,6 +107,9 @@ bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
 /* plan_masked_core.c: finds plugins that would decide by a masked field;
  * after the pipelines. */
 void plan_check_masked_reads(struct plan_work *work);
+/* plan_exempt_core.c: refuses pipelines that would write masked data to a
+ * target without a mask, and sets `reveals` of views and pipelines. */
+void plan_check_exposure(struct plan_work *work);
 
 /* plan_pipeline_state_core.c: why the declared pipeline could not use the
  * stored state, with the remedy; null: it can, or the state is empty. */
@@ -116,13 +132,12 @@ void plan_sort_names(struct str *names, size_t count);
 /* plan_protects_core.c: sets `protects` and `reading_roles` of the items. */
 void plan_list_protected(struct plan_work *work);
 
-/* plan_masks_core.c: warns of serializers that would hide less. */
+/* plan_masks_core.c: sets `reveals` if a mask would hide less, and warns of
+ * other serializers that might. */
 void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item);
 /* Whether the item surely hides all that its stored serializers hide. */
 bool plan_masks_no_less(const struct plan_work *work,
                         const struct plan_item *item);
-/* One topic or view whose mask does not apply to the role; null: none. */
-struct str plan_find_unmasked(const struct state *state, struct str role);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */

@@ -19,19 +19,14 @@ struct policy_readers {
     size_t count;
 };
 
-/* The principals of ACLs and the stored users, in the arena. plan: if all its
- * changes are about one user, only that user; may be NULL. */
+/* The principals of ACLs and the stored users, in the arena. */
 struct policy_readers policy_views_readers(const struct auth *auth,
-                                           const struct policy_plan *plan,
                                            struct arena *arena);
-/* A quick test. False: only superusers may read the topic. */
-bool policy_views_may_have_readers(const struct auth *auth, struct str topic);
 /* Those of them that may read both, without superusers: "Role:eu, User:ann and
- * 2 more", in the arena; empty: there is none. before: leaves out those that
- * could read both then; may be NULL. */
+ * 2 more", in the arena; empty: there is none. */
 struct str policy_views_bypassers(const struct policy_readers *readers,
-                                  const struct auth *before, struct str view,
-                                  struct str source, struct arena *arena);
+                                  struct str view, struct str source,
+                                  struct arena *arena);
 
 /* An ACL of `before` whose prefix or "*" opens a new view to a reader that may
  * not read the source; NULL: there is none. */

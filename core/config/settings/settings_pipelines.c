@@ -97,6 +97,18 @@ static void pipelines_take_topics(struct pipeline_taken *p,
         p, PIPELINE_FIELD_TO, PIPELINE_TARGETS_MAX, &out->targets);
     out->lookups_count = pipelines_take_names(
         p, PIPELINE_FIELD_LOOKUP, PIPELINE_LOOKUPS_MAX, &out->lookups);
+    out->open_count = pipelines_take_names(p, PIPELINE_FIELD_OPEN,
+                                           PIPELINE_OPEN_MAX, &out->open);
+    for (int32_t i = 0; !p->is_wrong && i < out->open_count; i++) {
+        if (!pipeline_writes(out, out->open[i]) &&
+            !str_eq(pipeline_owner_name(out->open[i]), out->name)) {
+            settings_fields_refuse(p->work, &p->slots[PIPELINE_FIELD_OPEN],
+                                   "the pipeline does not write \"%s\": name a "
+                                   "topic of `to`",
+                                   out->open[i].ptr);
+            p->is_wrong = true;
+        }
+    }
     if (!p->is_wrong && (out->sources_count == 0 || out->targets_count == 0)) {
         complaint_add(&p->work->complaints, p->table->place, p->path,
                       "needs a %s = \"TOPIC\"",
@@ -136,6 +148,7 @@ static struct str pipelines_write(const struct pipeline *p, struct arena *arena)
         JSON_TEXTS("to", p->targets, p->targets_count),
         JSON_IF(p->lookups_count > 0,
                 JSON_TEXTS("lookup", p->lookups, p->lookups_count)),
+        JSON_IF(p->open_count > 0, JSON_TEXTS("open", p->open, p->open_count)),
         JSON_IF(p->starts_at_end, JSON_WORD("start", "end")),
         JSON_IF(p->is_paused, JSON_BOOL("paused", true)),
         JSON_IF(p->memory_bytes != PIPELINE_MEMORY_BYTES,

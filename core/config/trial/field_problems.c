@@ -5,7 +5,6 @@
 #include "base/array.h"
 #include "base/escape.h"
 #include "config/plan/dataflow_reads_core.h"
-#include "config/plan/exposure_core.h"
 #include "config/trial/plan_look_private.h"
 #include "plugin/view/view_read.h"
 
@@ -122,7 +121,6 @@ static void review_check_masks(struct field_review *f,
                                    review_reader, f};
     struct str text = dataflow_find_masked_read(&f->flow, &reads, f->arena);
 
-    dataflow_note_keys(&f->flow, &reads);
     if (!str_is_null(text)) {
         review_add(f,
                    arena_printf(f->arena, "%s \"%.*s\": %s",
@@ -283,27 +281,6 @@ static void review_check_views(struct field_review *f)
     }
 }
 
-/* Without a change, the comparison finds only keys. */
-static void review_check_keys(struct field_review *f)
-{
-    struct exposure_side side = {f->flow, f->look->state.auth};
-    struct plan_warnings found = exposure_compare(&side, &side, f->arena);
-
-    for (size_t i = 0; i < found.count; i++) {
-        review_add(f, found.texts[i], NULL);
-    }
-}
-
-static bool review_have_keys(const struct dataflow *flow)
-{
-    for (size_t i = 0; i < flow->count; i++) {
-        if (flow->nodes[i]->keys_count > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int review_compare(const void *a, const void *b)
 {
     return str_cmp(((const struct key_problem *)a)->text,
@@ -324,9 +301,6 @@ struct key_problems field_problems_find(struct plan_look *look,
     look->watch_paths = NULL;
     look->watch_arg = NULL;
     review_check_views(&f);
-    if (review_have_keys(&f.flow)) {
-        review_check_keys(&f);
-    }
     if (f.found.count > 0) {
         qsort(f.found.items, f.found.count, sizeof(*f.found.items),
               review_compare);

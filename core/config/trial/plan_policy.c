@@ -1,6 +1,5 @@
-/* plan_policy.c - adds the declared security to a plan, and warns of the
- * clients that it would harm, and of views and masks that would hide nothing.
- */
+/* plan_policy.c - adds the declared security to a plan, and finds the
+ * clients that it would harm, and those that it would give hidden data. */
 #include "config/trial/plan_look_private.h"
 
 #include "config/plan/exposure_core.h"
@@ -10,12 +9,11 @@
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
 #include "metadata/model/feature_core.h"
-#include "plugin/view/topic_view_core.h"
 
 /* Each client costs a pass over all ACLs. */
 enum { POLICY_CLIENTS_MAX = 2000 };
 /* ACLs and users, times the views whose readers are checked. */
-enum { POLICY_VIEW_CHECKS_MAX = 2000000, POLICY_VIEWS_SHOWN = 10 };
+enum { POLICY_VIEW_CHECKS_MAX = 2000000 };
 
 struct policy_look {
     struct plan *plan;
@@ -23,10 +21,6 @@ struct policy_look {
     struct policy_warning **end;
     struct map clients; /* that were looked at */
     size_t omitted;
-    struct policy_readers readers;
-    struct policy_readers changed_readers;
-    size_t bypassed; /* unchanged views that get readers of their source */
-    int64_t checks;  /* of the readers of views */
 };
 
 static struct policy_warning *policy_warn(struct policy_look *look,
@@ -179,243 +173,54 @@ static void policy_warn_of_losses(struct policy_look *own,
     map_fini(&own->clients);
 }
 
-/* is_changed: the plan creates or changes the view. Otherwise only new readers
- * of both get a warning. */
-static void policy_warn_of_view(struct policy_look *own, struct str name,
-                                const struct topic_view *view, bool is_changed)
-{
-    struct arena *arena = &own->plan->arena;
-    const struct auth *before = own->loss.before;
-    bool names_all = is_changed || authorizer_mode(before) != AUTH_MODE_ENFORCE;
-    const struct policy_readers *candidates =
-        names_all ? &own->readers : &own->changed_readers;
-    struct str readers;
-
-    if (authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE) {
-        if (is_changed && view->where.needs_reader) {
-            (void)policy_warn(
-                own,
-                arena_printf(arena,
-                             "ACLs are not enforced, so each reader of the "
-                             "view %.*s may also read its source %.*s",
-                             STR_ARG(name), STR_ARG(view->from)));
-        }
-        return;
-    }
-    own->checks += (int64_t)candidates->count;
-    if (own->checks > POLICY_VIEW_CHECKS_MAX) {
-        return;
-    }
-    readers = policy_views_bypassers(candidates, names_all ? NULL : before,
-                                     name, view->from, arena);
-    if (readers.len > 0 &&
-        (is_changed || ++own->bypassed <= POLICY_VIEWS_SHOWN)) {
-        (void)policy_warn(
-            own, arena_printf(arena,
-                              "%s may read the view %.*s and also its source "
-                              "%.*s, so the view hides nothing from them",
-                              readers.ptr, STR_ARG(name), STR_ARG(view->from)));
-    }
-}
-
-static void policy_warn_of_new_view(struct policy_look *own,
-                                    const struct settings_view *view)
-{
-    struct arena *arena = &own->plan->arena;
-    const struct acl *acl =
-        own->checks > POLICY_VIEW_CHECKS_MAX ||
-                authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE
-            ? NULL
-            : policy_views_find_prefix(&own->readers, own->loss.before,
-                                       str_of(view->name), view->view->from);
-
-    if (acl != NULL) {
-        (void)policy_warn(
-            own, arena_printf(arena,
-                              "%.*s may not read %s, but gets the new view %s "
-                              "through the ACL for \"%.*s\"",
-                              STR_ARG(acl->principal), view->view->from.ptr,
-                              view->name, STR_ARG(acl_name_text(acl, arena))));
-    }
-}
-
+/* Such a reader gets nothing new from the view, so this is only a hint. */
 static void policy_warn_of_views(struct policy_look *own,
                                  const struct plan_look *look)
 {
-    const struct plan *plan = own->plan;
-    bool changes_rights = policy_count_changes(&plan->policy) > 0;
-    struct map changed = {0};
-    struct topic *stored;
-
-    own->loss = policy_loss_open(look->state.auth, &plan->policy);
-    own->readers =
-        policy_views_readers(own->loss.after, NULL, &own->plan->arena);
-    own->changed_readers =
-        policy_views_readers(own->loss.after, &plan->policy, &own->plan->arena);
-    for (size_t i = 0; i < plan->count; i++) {
-        if (plan->items[i].kind == PLAN_VIEW) {
-            (void)map_put(&changed, plan->items[i].name, own);
-        }
-    }
-    for (size_t i = 0; i < look->settings->view_count; i++) {
-        const struct settings_view *view = &look->settings->views[i];
-        bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
-
-        if (is_changed &&
-            topics_find(&look->state.topics, str_of(view->name)) == NULL) {
-            policy_warn_of_new_view(own, view);
-        }
-        if (!view->absent && (is_changed || changes_rights)) {
-            policy_warn_of_view(own, str_of(view->name), view->view,
-                                is_changed);
-        }
-    }
-    for (size_t at = 0; changes_rights &&
-                        topics_next_view(&look->state.topics, &at, &stored);) {
-        if (settings_find_view(look->settings, stored->name) == NULL) {
-            policy_warn_of_view(own, stored->name,
-                                &(struct topic_view){.from = stored->view_of},
-                                false);
-        }
-    }
-    if (own->checks > POLICY_VIEW_CHECKS_MAX) {
-        (void)policy_warn(
-            own, STR_LIT("the readers of further views were not checked"));
-    }
-    if (own->bypassed > POLICY_VIEWS_SHOWN) {
-        (void)policy_warn(
-            own, arena_printf(&own->plan->arena,
-                              "%zu more views get readers of their source",
-                              own->bypassed - POLICY_VIEWS_SHOWN));
-    }
-    map_fini(&changed);
-    policy_loss_close(&own->loss);
-}
-
-static void policy_warn_of_roles(struct policy_look *own,
-                                 const struct state *state)
-{
-    const struct policy_plan *policy = &own->plan->policy;
-    struct arena *arena = &own->plan->arena;
-    struct map roles = {0};
-
-    for (size_t i = 0; i < policy_count_changes(policy); i++) {
-        const struct auth_change *change = &policy->items[i].change;
-        struct str topic = change->kind == AUTH_ADD_ROLE &&
-                                   map_put(&roles, change->role, own) == NULL
-                               ? plan_find_unmasked(state, change->role)
-                               : STR_NULL;
-
-        if (!str_is_null(topic)) {
-            (void)policy_warn(
-                own,
-                arena_printf(arena,
-                             "%.*s gets the role %.*s, which reads without "
-                             "a mask, for example in %.*s",
-                             STR_ARG(change->name), STR_ARG(change->role),
-                             STR_ARG(topic)));
-        }
-    }
-    map_fini(&roles);
-}
-
-/* Only a user that exists already gets this warning, because a new one is meant
- * to be an administrator. */
-static void policy_warn_of_superusers(struct policy_look *own,
-                                      const struct exposure_side *before,
-                                      const struct exposure_side *after)
-{
-    struct arena *arena = &own->plan->arena;
-    bool hides = false;
-
-    for (size_t i = 0; i < before->flow.count; i++) {
-        hides |= before->flow.nodes[i]->masks.count > 0 ||
-                 before->flow.nodes[i]->resource == RESOURCE_VIEW;
-    }
-    for (int32_t i = 0; hides && i < auth_count(before->auth, AUTH_USERS);
-         i++) {
-        struct principal user = {
-            .name = arena_printf(arena, "User:%.*s",
-                                 STR_ARG(auth_user_at(before->auth, i)->name))};
-
-        if (authorizer_is_superuser(after->auth, &user) &&
-            !authorizer_is_superuser(before->auth, &user)) {
-            (void)policy_warn(
-                own, arena_printf(
-                         arena,
-                         "as a superuser, %s can read past masks and views: "
-                         "give it ACLs instead, unless it is an administrator",
-                         user.name.ptr));
-        }
-    }
-}
-
-/* Whether the store gets fields that a mask hides from the topic's readers. */
-static bool policy_exposes_to_store(const struct dataflow_node *node,
-                                    bool is_tiered)
-{
-    for (size_t i = 0; is_tiered && node != NULL && i < node->masks.count;
-         i++) {
-        if (node->masks.items[i].at_fetch) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void policy_warn_of_store(struct policy_look *own,
-                                 const struct topics *topics,
-                                 const struct dataflow *before,
-                                 const struct dataflow *after)
-{
     struct plan *plan = own->plan;
-    struct config_changes changes = config_changes_of(
-        topics, (struct plan_item *)(uintptr_t)plan->items, plan->count);
+    struct policy_loss rights =
+        policy_loss_open(look->state.auth, &plan->policy);
+    struct policy_readers all = {0};
+    size_t checks = 0;
 
-    for (size_t i = 0; i < after->count; i++) {
-        const struct dataflow_node *node = after->nodes[i];
-        const struct topic *topic = topics_find(topics, node->name);
+    if (authorizer_mode(rights.after) == AUTH_MODE_ENFORCE) {
+        all = policy_views_readers(rights.after, &plan->arena);
+    }
+    for (size_t i = 0; i < plan->count && checks <= POLICY_VIEW_CHECKS_MAX;
+         i++) {
+        const struct plan_item *item = &plan->items[i];
+        struct str readers;
 
-        if (node->resource == RESOURCE_TOPIC &&
-            policy_exposes_to_store(
-                node, config_changes_apply(&changes, node->name).is_tiered) &&
-            !policy_exposes_to_store(dataflow_find(before, node->name),
-                                     topic != NULL &&
-                                         topic->settings.is_tiered)) {
+        if (item->kind != PLAN_VIEW) {
+            continue;
+        }
+        checks += all.count;
+        readers = policy_views_bypassers(&all, item->name, item->view.source,
+                                         &plan->arena);
+        if (readers.len > 0) {
             (void)policy_warn(
                 own,
                 arena_printf(&plan->arena,
-                             "the store gets the records of %s unmasked, so "
-                             "its readers can read the masked fields: limit "
-                             "the access to the folder or bucket, or mask "
-                             "with on = \"produce\"",
-                             node->name.ptr));
+                             "%s may read the view %.*s and also its source "
+                             "%.*s, so the view hides nothing from them",
+                             readers.ptr, STR_ARG(item->name),
+                             STR_ARG(item->view.source)));
         }
     }
-    config_changes_fini(&changes);
+    policy_loss_close(&rights);
 }
 
-static void policy_warn_of_exposure(struct policy_look *own,
-                                    const struct plan_look *look)
+static void policy_find_reveals(struct policy_look *own,
+                                const struct state *state)
 {
-    const struct state *state = &look->state;
-    struct plan *plan = own->plan;
-    struct policy_loss rights = policy_loss_open(state->auth, &plan->policy);
-    struct exposure_side before = {dataflow_of(state, NULL, 0), rights.before};
-    struct exposure_side after = {dataflow_of(state, plan->items, plan->count),
-                                  rights.after};
-    struct plan_warnings found;
+    struct dataflow flow = dataflow_of(state, NULL, 0);
+    struct plan_warnings found = exposure_of_policy(
+        &flow, state->auth, &own->plan->policy, NULL, &own->plan->arena);
 
-    plan_stored_note_keys(look, plan, &before.flow, &after.flow);
-    found = exposure_compare(&before, &after, &plan->arena);
     for (size_t i = 0; i < found.count; i++) {
-        (void)policy_warn(own, found.texts[i]);
+        policy_warn(own, found.texts[i])->reveals = true;
     }
-    policy_warn_of_superusers(own, &before, &after);
-    policy_warn_of_store(own, &state->topics, &before.flow, &after.flow);
-    dataflow_fini(&before.flow);
-    dataflow_fini(&after.flow);
-    policy_loss_close(&rights);
+    dataflow_fini(&flow);
 }
 
 void plan_policy_warn(const struct plan_look *look, struct plan *plan)
@@ -429,9 +234,8 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan)
         policy_warn_of_losses(&own, look);
     }
     policy_warn_of_views(&own, look);
-    policy_warn_of_roles(&own, &look->state);
-    if (plan_has_changes(plan)) {
-        policy_warn_of_exposure(&own, look);
+    if (policy_count_changes(&plan->policy) > 0) {
+        policy_find_reveals(&own, &look->state);
     }
 }
 

@@ -7,7 +7,7 @@
 
 #include "base/array.h"
 #include "config/trial/plan_formats.h"
-#include "config/trial/plan_leaks.h"
+#include "config/plan/exposure_core.h"
 #include "config/trial/plan_unmatched.h"
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
@@ -62,7 +62,6 @@ struct probe {
     struct decoder decoder;      /* the same */
     struct state_store *state;
     size_t state_bytes_max; /* with the shares of the sources so far */
-    struct leaks leaks;
     struct probe_order order;
     struct str letter_reason; /* the first */
     struct probe_faults certain;
@@ -209,9 +208,6 @@ static bool probe_count(struct probe *probe,
 
         probe->out->emitted[result->emits[i].target]++;
         plan_formats_count(&probe->formats[result->emits[i].target], &record);
-        leaks_take_output(&probe->leaks,
-                          probe->pipeline->targets[result->emits[i].target],
-                          &record);
     }
     while (store_take_change(probe->state, &change)) {
         /* This frees the deleted keys. */
@@ -262,7 +258,6 @@ static bool probe_take_record(struct look_feed *feed,
     struct processor_result result;
 
     probe->out->records++;
-    leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
     probe->side->calls += result.outcome == PROCESSOR_DONE;
     unmatched_see_key(probe->side, &probe->decoder, input->record,
@@ -329,7 +324,6 @@ static bool probe_take_row(struct look_feed *feed,
     struct probe *probe = container_of(feed, struct probe, feed);
 
     if (!str_is_null(input->record->key)) {
-        leaks_take_input(&probe->leaks, input->record);
         unmatched_see_key(probe->side, &probe->loading->decoder, input->record,
                           probe->arena);
         lookup_table_load(
@@ -356,7 +350,6 @@ static void probe_load_lookup(struct probe *probe, int32_t place,
     probe->side->topic = name;
     if (used != NULL) {
         feed->take = probe_take_row;
-        leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, used, name);
         is_partial = feed->lacks_older || feed->has_gaps;
         if (feed->has_gaps) { /* its rows may be outdated */
@@ -542,7 +535,6 @@ static void probe_report(struct probe *probe, struct plan_item *item,
         probe_warn_of_lacking(probe, item);
     }
     probe_warn_of_unmatched(probe, item);
-    leaks_warn(&probe->leaks, &probe->plugin, item, arena);
     plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
 }
 
@@ -567,7 +559,6 @@ static void probe_feed_sources(struct probe *probe,
         probe->side->topic = name;
         probe->decoder = sample->context.decoder =
             plan_look_decoder(feed->look, inputs->sources[i]->topic->name);
-        leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, inputs->sources[i], name);
         probe_check_order(&probe->order);
         probe->lacks_records |= feed->lacks_older || feed->has_gaps;
@@ -610,7 +601,6 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
     processor_close(probe->processor);
     plan_sample_close(&probe->plugin);
     plan_sample_end(&sample);
-    leaks_fini(&probe->leaks);
     store_free(probe->state);
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
         lookup_table_free(probe->lookups[i].rows);
@@ -698,7 +688,6 @@ void plan_processor_try(const struct plan_look *look,
                  .user = user,
                  .shares = items * (size_t)(wanted->sources_count +
                                             wanted->lookups_count)},
-        .leaks = {.after = inputs->after, .feed = &probe.feed},
         .may_quote = true,
         .out = ARENA_NEW(arena, struct plan_run),
         .arena = arena};

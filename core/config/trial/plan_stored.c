@@ -3,7 +3,6 @@
 #include "config/trial/plan_look_private.h"
 
 #include "base/trace.h"
-#include "config/plan/dataflow_reads_core.h"
 #include "config/settings/settings_stored.h"
 
 bool plan_stored_load(const struct plan_look *look,
@@ -28,60 +27,4 @@ bool plan_stored_load(const struct plan_look *look,
         out, topic, look->settings->limits.plugin_memory_bytes, arena, &why);
     trace_level_set(TRACE_INFO);
     return err == ERR_NONE;
-}
-
-static void stored_note_keys(struct dataflow *flow, struct str name,
-                             const struct settings_plugin *plugin)
-{
-    dataflow_note_keys(
-        flow, &(struct dataflow_reads){.name = name,
-                                       .plugin = plugin,
-                                       .options = plugin->spec.options});
-}
-
-static bool stored_has_masks(const struct dataflow *flow)
-{
-    for (size_t i = 0; i < flow->count; i++) {
-        if (flow->nodes[i]->masks.count > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void plan_stored_note_keys(const struct plan_look *look,
-                           const struct plan *plan, struct dataflow *before,
-                           struct dataflow *after)
-{
-    const struct pipelines *all = look->state.topics.pipelines;
-    struct arena arena = {0};
-    struct map changed = {0};
-
-    if (!stored_has_masks(after)) {
-        return;
-    }
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_item *item = &plan->items[i];
-
-        if (item->kind == PLAN_PIPELINE && item->needs == NULL) {
-            (void)map_put(&changed, item->name, &changed);
-            if (item->lineup->count > 0) {
-                stored_note_keys(after, item->name, item->lineup->items);
-            }
-        }
-    }
-    for (int32_t i = 0; i < pipelines_count(all); i++) {
-        const struct pipeline *now = all->items[i];
-        struct settings_plugin plugin;
-
-        if (!plan_stored_load(look, &now->processor, NULL, &arena, &plugin)) {
-            continue;
-        }
-        stored_note_keys(before, now->name, &plugin);
-        if (map_find(&changed, now->name) == NULL) {
-            stored_note_keys(after, now->name, &plugin);
-        }
-    }
-    map_fini(&changed);
-    arena_reset(&arena);
 }

@@ -89,6 +89,11 @@ bool pipeline_uses(const struct pipeline *pipeline, struct str topic)
            pipeline_looks_up(pipeline, topic);
 }
 
+bool pipeline_opens(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline_lists(pipeline->open, pipeline->open_count, topic);
+}
+
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic)
 {
     return pipeline_lists(pipeline->targets, pipeline->targets_count, topic) ||
@@ -141,6 +146,10 @@ static bool pipeline_read_member(struct str key,
     if (str_eq(key, STR_LIT("lookup"))) {
         return pipeline_read_names(value, PIPELINE_LOOKUPS_MAX, arena,
                                    &out->lookups, &out->lookups_count);
+    }
+    if (str_eq(key, STR_LIT("open"))) {
+        return pipeline_read_names(value, PIPELINE_OPEN_MAX, arena, &out->open,
+                                   &out->open_count);
     }
     if (str_eq(key, STR_LIT("start"))) {
         out->starts_at_end = true;

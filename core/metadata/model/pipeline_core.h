@@ -25,6 +25,8 @@ enum {
     PIPELINE_SOURCES_MAX = 8,
     PIPELINE_TARGETS_MAX = 64,
     PIPELINE_LOOKUPS_MAX = 8,
+    PIPELINE_OPEN_MAX = PIPELINE_TARGETS_MAX + 2, /* with NAME.dlq and .state */
+    PIPELINE_LEVEL_OF_OPEN = 12,
     PIPELINE_CHECKPOINT_BYTES = 32000, /* as the metadata of an offset */
     PIPELINE_MEMORY_BYTES = 256 << 20, /* the default */
 };
@@ -46,9 +48,11 @@ struct pipeline {
     const struct str *sources;
     const struct str *targets;
     const struct str *lookups;
+    const struct str *open; /* the outputs that may show masked data */
     int32_t sources_count;
     int32_t targets_count;
     int32_t lookups_count;
+    int32_t open_count;
     /* Its plugin is null if records are copied. Its on_error is
      * ATTACHMENT_STOP, ATTACHMENT_SKIP or ATTACHMENT_DEAD_LETTER. */
     struct attachment processor;
@@ -108,6 +112,7 @@ struct str pipeline_output_at(const struct pipeline *pipeline, int32_t place,
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic);
 bool pipeline_has_source(const struct pipeline *pipeline, struct str topic);
 bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic);
+bool pipeline_opens(const struct pipeline *pipeline, struct str topic);
 /* Whether the topic is a target, or holds the dead letters. */
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic);
 

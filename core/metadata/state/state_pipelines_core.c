@@ -16,6 +16,10 @@ enum err state_allows_pipelines(const struct state *state, struct why *why)
 enum err state_allows_sources(const struct state *state,
                               const struct pipeline *pipeline, struct why *why)
 {
+    if (pipeline->open_count > 0) {
+        return feature_require(state->schema_version, PIPELINE_LEVEL_OF_OPEN,
+                               why, "`open` needs");
+    }
     return pipeline->sources_count == 1
                ? ERR_NONE
                : feature_require(state->schema_version,

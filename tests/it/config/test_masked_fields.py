@@ -4,7 +4,6 @@ import json
 import pytest
 
 from pipelines import Operator
-from secure import start_secure  # noqa: F401
 from views import Site
 from waiting import until
 
@@ -64,7 +63,8 @@ def test_a_plugin_may_not_decide_by_a_field_that_it_gets_masked(op):
     for text in [
         config("{ 'join', by = { 'id', 'patient' } }"),
         config("{ 'join', by = 'patients' }"), config("'join'"),
-        config(a=masked("patient", exempt=EXEMPT)),
+        config(a=masked("patient", exempt=EXEMPT),
+               more="pipelines.p.open = 'out'"),
         config(a=masked("patient.name"))]:
         assert "decides" not in plan(op, text, 2)
 
@@ -109,40 +109,14 @@ def test_a_partitioner_may_not_get_its_field_masked(op):
     assert len({row["partition"] for row in op.read("t")}) == 8
 
 
-def test_a_masked_field_that_becomes_a_key_gets_a_warning(start_secure):  # noqa: F811
-    secure = start_secure()
+def test_a_masked_field_becomes_a_key_only_in_an_open_target(op):
     source = masked("patient", exempt=EXEMPT)
-    copy = """views = { ids = { from = "out", select = { "a.id" } } }"""
-    warning = 'can read the masked "patient" of a in the keys of '
-
-    def apply(text):
-        return " ".join(secure.run("apply", "--yes", "--config",
-                                   secure.write(text)).split())
-
-    def allow(user, topic):
-        return " ".join(secure.run("acl", "allow", f"User:{user}", "read",
-                                   "--topic", topic).split())
-
-    assert "keys of" not in apply(config(a=source, more=copy))
-    assert "keys of" not in secure.run("doctor")
-    assert f"User:ann {warning}ids (a -> pipeline p -> out -> ids)" in allow(
-        "ann", "ids")
-    assert (f"User:bob {warning}out (a -> pipeline p -> out): no mask hides a "
-            "key") in allow("bob", "out")
-    assert f"User:bob {warning}out" in " ".join(secure.run("doctor").split())
-    said = apply(config("{ 'join', by = 'id' }", a=source))
-    assert warning not in said
-    assert "the keys of old records in out still show the masked" in said
-    assert f"User:bob {warning}out" in apply(
-        config("{ 'window', by = 'patient' }", a=source, sources="'a'"))
-    assert warning not in apply(config(a=masked(
-        "patient", exempt=f"{EXEMPT}, 'User:ann', 'User:bob'")))
-
-
-def test_a_start_warns_of_such_a_key(tmp_path, start_broker):
-    site = Site(tmp_path).start(
-        start_broker, config(a=masked("patient", exempt=EXEMPT)))
-    until(lambda: "in the keys of out" in site.broker.log())
+    refusal = 'the masked "patient" of a unmasked, and makes that the key in out'
+    assert refusal in plan(op, config(a=source), 1)
+    assert refusal in plan(
+        op, config("{ 'window', by = 'patient' }", a=source, sources="'a'"), 1)
+    plan(op, config("{ 'join', by = 'id' }", a=source), 2)
+    plan(op, config(a=source, more="pipelines.p.open = 'out'"), 2)
 
 
 def test_a_mask_of_a_part_of_a_name_hides_nothing(op):
@@ -150,9 +124,9 @@ def test_a_mask_of_a_part_of_a_name_hides_nothing(op):
         b = {{}}, out = %s }}
       pipelines = {{ p = {{ from = {{ "lab.a", "b" }}, to = "out",
         processor = "join" }} }}"""
-    assert 'give out a mask for paths such as "lab.a.patient"' in plan(
-        op, text % masked("lab"), 2)
-    assert "of lab.a in out (" not in plan(op, text % masked("lab.a"), 2)
+    assert 'give that topic a mask for "lab.a.patient"' in plan(
+        op, text % masked("lab"), 1)
+    plan(op, text % masked("lab.a"), 2)
 
 
 @pytest.mark.parametrize("key,error", [

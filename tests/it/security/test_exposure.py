@@ -1,10 +1,10 @@
-"""Each way on which an analyst gets a masked card number is announced by the
-plan, the command or the reload that opens it."""
+"""No change gives an analyst a masked card number, unless it is declared
+`open` or has --allow-reveal."""
 import re
 
 import pytest
 
-from applying import SecureSite
+from applying import SecureSite, hang_up
 from secure import Secure
 from views import Site
 from waiting import until
@@ -34,85 +34,88 @@ end
 """
 COPY = "pipelines.p = { from = 'orders', to = 'out' }\n"
 EXEMPT = "topics.orders = masked(P)\n"
-LETTERS = "topics.orders = { serializers = { REFUSE, mask() } }\n"
 VIEW = "topics.orders = {} views.v = { from = 'orders', %s } allow 'v'\n"
-QUEUE = ("groups = { q = { queue = "
-         "{ start = 'earliest', dead_letter = true } } }\n")
+OPEN = "\npipelines.p.open = 'out'\n"
+SCRIPT = (EXEMPT + COPY + "topics.out.serializers = { mask() } "
+          "pipelines.p.processor = script '%s'\n")
+STATE = SCRIPT % "tm.state.set(r.key, r.value)"
+LETTERS = SCRIPT % "return tm.dead_letter [[no]]"
+FLAG = "--allow-reveal"
 
-# The config, and the path to the topic that shows the card.
-LEAKS = {
-    "exempt copy": (EXEMPT + COPY, "orders -> pipeline p -> out"),
-    "second source": (
+# In each, the pipeline p would write the card to out.
+REFUSED = {
+    "exempt copy": EXEMPT + COPY,
+    "second source":
         EXEMPT + COPY + "topics.a = {} pipelines.p.from = { 'a', 'orders' }",
-        "orders -> pipeline p -> out"),
-    "another field is masked": (
-        EXEMPT + COPY + "topics.out.serializers = "
-        "{ { 'redact', mask = { 'id' } } }", "orders -> pipeline p -> out"),
-    "shadow": (
-        EXEMPT + COPY + "topics.out.serializers = "
+    "view of the source": EXEMPT + "views.v = { from = 'orders', "
+        "select = 'card' }" + COPY.replace("'orders'", "'v'"),
+    "another field is masked": EXEMPT + COPY + "topics.out.serializers = "
+        "{ { 'redact', mask = { 'id' } } }",
+    "shadow": EXEMPT + COPY + "topics.out.serializers = "
         "{ { 'redact', mask = { 'card' }, mode = 'shadow' } }",
-        "orders -> pipeline p -> out"),
-    "exempt role": (
-        "topics.orders = masked 'Role:pay'\n" + COPY + "security.users = "
-        "{ ['tidemark.pipeline.p'] = { roles = { 'pay' } } }",
-        "orders -> pipeline p -> out"),
-    "not a mask": (
-        EXEMPT + COPY + "topics.out.serializers = inline [[ return { api = 1, "
-        "on_produce = function(r) return tm.json.rewrite(r.value, "
-        "{ id = '2' }) end } ]]", "orders -> pipeline p -> out"),
-    "a select beside another mask": (
-        VIEW % "select = 'id'" + COPY + "topics.out.serializers = "
-        "{ { 'redact', mask = { 'country' } } }",
-        "orders -> pipeline p -> out"),
-    "letters": (LETTERS, "orders -> orders.dlq"),
-    "copy of letters": (
-        LETTERS.replace("mask()", "{ 'redact', mask = { 'card' } }")
-        + "pipelines.p = { from = 'orders.dlq', to = 'out' }",
-        "orders -> orders.dlq -> pipeline p -> out"),
-    "view of letters": (
-        LETTERS + "views.bad = { from = 'orders.dlq', select = 'card' }",
-        "orders -> orders.dlq -> bad"),
-    "state": (
-        EXEMPT + COPY + "pipelines.p.processor = "
-        "script 'tm.state.set(r.key, r.value)'",
-        "orders -> pipeline p -> p.state"),
-    "letters of a pipeline": (
-        EXEMPT + COPY + "pipelines.p.processor = "
-        "script 'return tm.dead_letter [[no]]'",
-        "orders -> pipeline p -> p.dlq"),
-    "lookup": (
-        EXEMPT + "topics.orders.config = COMPACT topics.ask = {}\n"
+    "exempt role": "topics.orders = masked 'Role:pay'\n" + COPY +
+        "security.users = { ['tidemark.pipeline.p'] = { roles = { 'pay' } } }",
+    "not a mask": EXEMPT + COPY + "topics.out.serializers = inline [[ return "
+        "{ api = 1, on_produce = function() end } ]]",
+    "lookup": EXEMPT + "topics.orders.config = COMPACT topics.ask = {}\n"
         "pipelines.p = { from = 'ask', to = 'out', lookup = 'orders', processor"
         " = script 'tm.emit { value = tm.lookup([[orders]], r.key) or 0 }' }",
-        "orders -> pipeline p -> out"),
-    "queue": ("topics.orders = masked()\n" + QUEUE, "orders -> orders.dlq"),
-    "source of a select": (VIEW % "select = 'id'" + COPY,
-                           "orders -> pipeline p -> out"),
-    "source of a where": (
-        VIEW % "where = { ['value.country'] = 'de' }" + COPY,
-        "orders -> pipeline p -> out"),
-    "a second view": (
-        VIEW % "serializers = { mask() }" + "views.all = { from = 'orders' }",
-        "orders -> all"),
+    "letters of the source":
+        "topics.orders = { serializers = { REFUSE, mask(P) } }\n"
+        + COPY.replace("'orders'", "'orders.dlq'"),
+    "letters of an exempt pipeline": """
+        topics.orders, topics.safe = masked 'User:tidemark.pipeline.q', masked()
+        pipelines.q = { from = 'orders', to = 'safe',
+                        processor = script 'return tm.dead_letter [[no]]' }
+        """ + COPY.replace("'orders'", "'q.dlq'"),
+}
+
+# The config, and the place whose reader would get the card.
+GRANTS = {
+    "state": (STATE, "p.state"),
+    "letters of a pipeline": (LETTERS, "p.dlq"),
+    "view of these": (LETTERS + "views.bad = { from = 'p.dlq' }", "bad"),
+    "source of a select": (VIEW % "select = 'id'", "orders"),
+    "source of a where":
+        (VIEW % "where = { ['value.country'] = 'de' }", "orders"),
+    "a second view": (VIEW % "serializers = { mask() }"
+                      + "views.all = { from = 'orders' }", "all"),
+    "source of a masked copy": ("topics.orders = {} allow 'out' topics.out"
+                                ".serializers = { mask() }\n" + COPY, "orders"),
+}
+
+# The stored config, the change, and the place that shows the card then.
+MASKED = "topics.orders = masked 'Role:pay' allow 'orders'\n"
+CHANGES = {
+    "no mask": (MASKED, "topics.orders.serializers = {}", "orders"),
+    "another field":
+        (MASKED, "topics.orders.serializers[1].mask = { 'id' }", "orders"),
+    "an exception": (MASKED, "topics.orders = masked 'User:ana'", "orders"),
+    "an exempt role": (MASKED, "security.users = { ana = { roles = "
+                       "{ 'staff', 'pay' } } }", "orders"),
+    "a wider view": (VIEW % "select = 'id'", "views.v.select = { 'id', 'card' }",
+                     "v"),
+    "a view by a prefix": ("topics.orders = {} allow 'bi.*'\n",
+                           "views['bi.all'] = { from = 'orders' }", "bi.all"),
+    "an ACL": (STATE, "allow 'p*'", "p.state"),
+    "a state": (EXEMPT + "allow 'p*'\n", STATE, "p.state"),
 }
 
 # In each, ana may read out.
 CORRECT = [
-    "topics.orders = masked() allow 'orders*'\n" + COPY + QUEUE,
-    "topics.orders = masked(P, 'User:ana')\n" + COPY,
-    "topics.orders = masked(P, 'Role:staff')\n" + COPY,
+    "topics.orders = masked() allow 'orders*'\n" + COPY,
+    "topics.orders = masked 'Role:staff'\n" + COPY,
+    EXEMPT + COPY + OPEN,
     EXEMPT + COPY + "topics.out.serializers = { mask() }",
     EXEMPT + COPY + "topics.out.serializers = { mask 'User:ana' }",
     EXEMPT + COPY + "topics.out.serializers = "
     "{ { 'redact', remove = { 'card' } } }",
     EXEMPT + "views.v = { from = 'orders', select = 'id' }\n"
     + COPY.replace("'orders'", "'v'"),
+    EXEMPT + "views.v = { from = 'orders', serializers = { mask() } }\n"
+    + COPY.replace("'orders'", "'v'"),
     VIEW % "select = 'id'" + COPY.replace("'orders'", "'v'"),
-    VIEW % "select = 'id'" + "topics.orders.serializers = { mask() }\n" + COPY
-    + "pipelines.p.processor = script 'tm.forward()'",
-    LETTERS + "allow 'orders*'",
-    LETTERS + "views.bad = { from = 'orders.dlq', select = 'id' } allow 'bad'",
-    LETTERS + "topics['orders.dlq'] = masked() allow 'orders.dlq'\n" + QUEUE,
+    STATE,
 ]
 
 
@@ -121,8 +124,13 @@ class Shop(SecureSite):
         self.config.write_text(PRELUDE + text)
         return self
 
-    def shows_card(self, reader, topic):
-        return CARD in reader.run("consume", topic, "--to", "end")[1]
+    def shows_card(self, topic):
+        """To ana, who may be denied."""
+        return CARD in Secure.remote(self, "ana").run(
+            "consume", topic, "--to", "end", code=None)[1]
+
+    def order(self):
+        self.run("produce", "orders", "--keys", ":", ORDER)
 
 
 @pytest.fixture
@@ -132,54 +140,90 @@ def shop(start_broker, tmp_path):
     return site
 
 
-def announcements(text):
-    return re.findall(r"(\S+) (?:can read|may find) .* in \S+ \((.*)\): ", text)
+def words(text):
+    return " ".join(text.split())
 
 
-@pytest.mark.parametrize("leak", LEAKS)
-def test_a_leak_is_announced_and_real(shop, leak):
-    config, path = LEAKS[leak]
-    place = path.split()[-1]
-    assert announcements(shop.declare(f"{config} allow '{place}'").plan()) == [
-        ("User:ana", path)]
-
-    assert announcements(shop.declare(config).apply()) == []
-    assert announcements(shop.run("acl", "allow", "ana", "read", "--topic",
-                                  place)) == [("User:ana", path)]
-    assert announcements(shop.declare(config + " topics.x = {}").plan()) == []
-
-    shop.run("produce", "orders", "--keys", ":", ORDER)
-    if leak == "queue":
-        shop.run("consume", "orders", "--queue", "q", "--reject", "--count", 1)
-    ana = Secure.remote(shop, "ana")
+@pytest.mark.parametrize("leak", REFUSED)
+def test_a_pipeline_needs_a_masked_or_open_target(shop, leak):
+    config = REFUSED[leak] + " allow 'out'"
+    assert re.search('pipeline p it reads the masked "card" of orders unmasked'
+                     '.* add open = "out"',
+                     words(shop.declare(config).apply(code=1)))
+    shop.declare(config + OPEN).apply()
+    shop.order()
 
     def shows_card():
         if leak == "lookup":  # it may not have loaded the order yet
             shop.run("produce", "ask", "--keys", ":", "k:1")
-        return shop.shows_card(ana, place)
+        return shop.shows_card("out")
     until(shows_card, pause=0.2)
+    shop.run("acl", "allow", "bob", "read", "--topic", "out")
 
 
-def test_a_correct_config_has_no_warning(shop):
+def test_a_correct_config_needs_no_flag(shop):
     for config in CORRECT:
-        assert "warning:" not in shop.declare(config + " allow 'out'").plan()
+        told = shop.declare(config + " allow 'out'").plan()
+        assert "warning:" not in told and FLAG not in told
 
 
-def test_a_mask_that_hides_more_has_no_warning(shop):
+def test_a_mask_that_hides_more_needs_no_flag(shop):
     view = "views.v = { from = 'orders' }"
     shop.declare(EXEMPT + view).apply()
     assert "warning:" not in shop.declare(
-        "topics.orders = masked() " + view).plan()
+        "topics.orders = masked() " + view).apply()
 
 
-def test_the_source_of_a_masked_copy_is_named(shop):
-    config = "topics.orders = {} topics.out.serializers = { mask() }\n" + COPY
-    assert announcements(shop.declare(config + "allow 'o*'").plan()) == [
-        ("User:ana", "its source")]
-    assert "warning:" not in shop.declare(config + "allow 'orders'").plan()
-    config += "topics.z = {} pipelines.p.from = { 'z', 'orders' }\n"
-    assert announcements(shop.declare(config + "allow 'o*'").plan()) == [
-        ("User:ana", "its source")]
+def test_open_names_an_output(shop):
+    assert 'does not write "orders"' in shop.declare(
+        EXEMPT + COPY + "pipelines.p.open = 'orders'").plan(code=1)
+
+
+@pytest.mark.parametrize("grant", GRANTS)
+def test_a_command_needs_the_flag(shop, grant):
+    config, place = GRANTS[grant]
+    if grant == "view of these":
+        shop.declare(LETTERS).apply()
+    shop.declare(config).apply()
+    shop.order()
+    command = "acl", "allow", "ana", "read", "--topic", place
+    told = words(shop.run(*command, code=1))
+    assert "User:ana could read" in told and FLAG in told
+    assert not shop.shows_card(place)
+    shop.run(*command, FLAG)
+    until(lambda: shop.shows_card(place), pause=0.2)
+    assert FLAG not in shop.declare(config + " topics.x = {}").plan()
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_only_an_apply_with_the_flag_reveals(shop, change):
+    stored, more, place = CHANGES[change]
+    shop.declare(stored).apply()
+    shop.order()
+    assert FLAG in shop.declare(stored + more).apply(code=1)
+    before = len(shop.broker.log())
+    shop.reload()
+    assert FLAG in shop.broker.log()[before:]
+    shop.broker.restart()
+    assert not shop.shows_card(place)
+    shop.apply(None, FLAG)
+    until(lambda: shop.shows_card(place), pause=0.2)
+
+
+def test_a_reload_grants_the_harmless_rights(shop):
+    shop.declare(VIEW % "select = 'id'").apply()
+    shop.declare(VIEW % "select = 'id'" + "allow { 'orders', 'out' } "
+                 "allow('orders', 'User:bob')").reload()
+    assert shop.acls() == ["User:ana read out", "User:ana read v",
+                           "User:bob read orders"]
+
+
+def test_a_first_start_needs_no_flag(start_broker, tmp_path):
+    shop = Shop(start_broker, tmp_path, PRELUDE + STATE + """
+      topics.orders = masked(P, 'Role:pay')
+      views.v = { from = 'orders', select = 'id' } allow { 'v', 'orders' }
+      security.users = { ana = { roles = { 'pay' } } }""")
+    assert "Nothing to do" in shop.plan(code=0)
 
 
 def test_the_pairs_of_a_join_need_a_mask_with_the_name_of_the_source(shop):
@@ -188,10 +232,10 @@ def test_the_pairs_of_a_join_need_a_mask_with_the_name_of_the_source(shop):
       pipelines.p = { from = { 'orders', 'a' }, to = { 'out', 'alone' },
                       processor = { 'join', unmatched = 'alone' } }
       allow { 'out', 'alone' }"""
-    assert announcements(shop.declare(config % "card").plan()) == [
-        ("User:ana", "orders -> pipeline p -> out")]
+    assert 'a mask for "orders.card"' in words(
+        shop.declare(config % "card").plan(code=1))
     assert "warning:" not in shop.declare(config % "orders.card").apply()
-    shop.run("produce", "orders", "--keys", ":", ORDER)
+    shop.order()
     shop.run("produce", "a", "--keys", ":", "k:1")
     assert '"card":"***"' in shop.run("consume", "out", "--count", 1)
 
@@ -203,67 +247,64 @@ def test_a_join_of_two_views_needs_a_mask_for_each(shop):
       pipelines.p = { from = { 'x', 'y' }, to = 'out', processor = 'join' }
       allow 'out'"""
     for mask in "'x.card'", "'y.card'":
-        assert announcements(shop.declare(config % mask).plan())
-    assert not announcements(shop.declare(config % "'x.card', 'y.card'").plan())
+        shop.declare(config % mask).plan(code=1)
+    shop.declare(config % "'x.card', 'y.card'").plan()
 
 
-def test_roles_denials_and_the_mode_open_paths_too(shop):
-    shop.declare(EXEMPT + COPY + "allow('out', 'Role:bi')").apply()
-    path = "orders -> pipeline p -> out"
-    assert announcements(shop.add_user("bob", "--role", "bi")) == [
-        ("User:bob", path)]
-    shop.run("acl", "deny", "bob", "read", "--topic", "out")
-    assert announcements(shop.run("acl", "remove", "bob", "--deny", "--yes")
-                         ) == [("User:bob", path)]
-    assert "can read past masks" in shop.run(
-        "user", "alter", "bob", "--superuser", "--dry-run")
-    assert "warning:" not in shop.add_user("new-admin", "--superuser")
-    assert "can read past masks" in shop.run(
-        "acl", "allow", "bob", "alter", "--cluster", "--dry-run")
-    assert announcements(shop.declare(
-        EXEMPT + COPY + "security.mode = 'audit'").plan()) == [("client", path)]
+def test_roles_denials_and_the_mode_need_the_flag_too(shop):
+    shop.declare(STATE + "allow('p.state', 'Role:bi')").apply(None, FLAG)
+    shop.add_user("bob")
+    assert "User:bob could read" in shop.run(
+        "user", "alter", "bob", "--role", "bi", code=1)
+    shop.run("acl", "deny", "bob", "read", "--topic", "p.state")
+    shop.run("user", "alter", "bob", "--role", "bi")
+    assert "User:bob could read" in shop.run(
+        "acl", "remove", "bob", "--deny", "--yes", code=1)
+    assert "warning:" not in shop.run("user", "alter", "ana", "--superuser")
+    assert "every client could read" in words(shop.declare(
+        STATE + "security.mode = 'audit'").apply(code=1))
 
 
-@pytest.mark.parametrize("way", ["reload", "start"])
-def test_a_broker_logs_the_path_that_it_opens(shop, way):
-    shop.declare(EXEMPT + COPY + "allow 'out'")
-    for expected in [("User:ana", "orders -> pipeline p -> out")], []:
-        before = len(shop.broker.log()) if way == "reload" else 0
-        {"reload": shop.reload, "start": shop.broker.restart}[way]()
-        assert announcements(shop.broker.log()[before:]) == expected
+def test_without_acls_each_client_could_read_the_state(tmp_path, start_broker):
+    site = Site(tmp_path).start(start_broker, PRELUDE + STATE)
+    assert "every client could read" in site.broker.log()
+    assert site.rows("select name from pipelines") == []
+    hang_up(site, PRELUDE + STATE + "pipelines.p.open = { 'p.dlq', 'p.state' }")
+    assert site.rows("select name from pipelines") == [("p",)]
+    assert "p.state" in site.run("export")
 
 
-def test_a_copy_that_keeps_unmasked_records_is_named(shop):
-    warning = 'old records in out still show the masked "card" of orders'
-    closed = "topics.orders = masked()\n" + COPY
-    for before in "topics.orders = {}\n", EXEMPT:
-        shop.declare(before + COPY).apply()
-        assert warning in shop.declare(closed).plan()
-        assert "warning:" not in shop.declare(
-            closed + "topics.out.serializers = { mask() }").plan()
+def test_a_stored_pipeline_keeps_running(tmp_path, start_broker):
+    """As after an upgrade, its file lacks `open`."""
+    site = Site(tmp_path).start(start_broker,
+                                PRELUDE + "topics.orders = {}\n" + COPY)
+    site.apply(PRELUDE + EXEMPT)
+    assert 'add open = "out"' in words(site.apply(PRELUDE + EXEMPT + COPY,
+                                                  code=1))
+    site.broker.restart()
+    site.run("produce", "orders", "--keys", ":", ORDER)
+    assert CARD in site.run("consume", "out", "--count", "1")
+    site.apply(PRELUDE + EXEMPT + COPY + OPEN)
 
 
-def test_old_copies_of_processors_and_beside_views_are_named(shop):
-    forward = COPY + "pipelines.p.processor = script 'tm.forward()'\n"
-    view = VIEW % "serializers = { mask() }"
-    shop.declare(view + forward).apply()
-    for config in (view + forward + "topics.orders.serializers = { mask() }",
-                   view + "pipelines.p = { state = 'absent' }"):
-        assert "old records in out may still show" in shop.declare(
-            config).plan("--allow-delete")
+def test_open_waits_for_the_upgrade(tmp_path, start_broker):
+    site = Site(tmp_path).start(start_broker, "",
+                                **{"cluster.max_feature_level": 11})
+    assert "needs feature level 12" in words(
+        site.apply(PRELUDE + EXEMPT + COPY + OPEN, code=1))
 
 
 def test_a_pipeline_with_the_name_of_its_target_is_refused(shop):
     shop.declare("topics.orders = {}").apply()
     shop.run("topic", "create", "p")
-    shop.declare(EXEMPT + COPY.replace("'out'", "'p'")).reload()
+    shop.declare("topics.orders = {}\n" + COPY.replace("'out'", "'p'")).reload()
     assert "rename the pipeline" in shop.broker.log()
 
 
 def test_a_reader_loses_its_right_before_a_pipeline_begins(shop):
     shop.declare(EXEMPT + "allow 'out'").apply()
     before = len(shop.broker.log())
-    shop.declare(EXEMPT + COPY).apply()
+    shop.declare(EXEMPT + COPY + OPEN).apply()
     assert re.findall('User:ana|applied: pipeline', shop.broker.log()[before:]
                       ) == ["User:ana", "applied: pipeline"]
 
@@ -291,19 +332,3 @@ def test_no_reader_is_added_while_a_mask_has_failed(shop, monkeypatch,
     assert told.count("a failed step may leave its records unmasked") == 4
     assert shop.acls() == ["Role:bi read orders", "User:ana read other",
                            "User:eve read out"]
-
-
-def test_the_warning_about_a_queue_can_be_ended(tmp_path, start_broker):
-    """Without security, and with a masked topic that no queue reads."""
-    site = Site(tmp_path).start(start_broker, "")
-    config = PRELUDE + QUEUE + "topics.a, topics.b = masked(), masked()\n"
-    told = site.apply(config)
-    assert told.count("warning:") == 1 and "a masked topic (a, b)" in told
-    assert "warning:" not in site.apply(config)
-
-    site.run("produce", "a", "--keys", ":", ORDER)
-    site.run("consume", "a", "--queue", "q", "--reject", "--count", "1")
-    until(lambda: "readable in a.dlq" in site.apply(config))
-    config += "topics['a.dlq'] = masked()"
-    assert "warning:" not in site.apply(config)
-    assert site.plan(config, code=0) == ["Nothing to do."]
