@@ -62,10 +62,11 @@ static void render_chain_report(struct render_chain *chain, int32_t at)
     call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
     call->withheld = tally->withheld;
+    call->stop = tally->stop;
     call->reasons = tally->reasons;
     call->timed_out = tally->overruns.count > 0;
     /* One slow record is read again and again. It must not disable the plugin,
-     * which would cost all consumers the values of good records. */
+     * which would stop the readers of all partitions. */
     call->ran_away = tally->overruns.runaways > 1;
     call->message = tally->failure.ptr;
     runner_leave(runner, call);

@@ -3,7 +3,6 @@
 #include "plugin/render/render_replay.h"
 
 #include "plugin/host/reason_core.h"
-#include "plugin/host/withheld_core.h"
 #include "plugin/render/render_batch.h"
 #include "plugin/render/render_chain.h"
 #include "plugin/render/replay_core.h"
@@ -68,7 +67,7 @@ static struct record render_replay_letter(const struct render_replay *replay,
     /* Also for a bare tm.NULL: the replay must not send it as a tombstone. */
     if (str_is_null(letter.value) && !str_is_null(stored->value)) {
         record_edit_add_header(&letter, CHAIN_MARK,
-                               STR_LIT(WITHHELD_BY_ON_FETCH), arena);
+                               STR_LIT(REASON_ON_FETCH_FAILED), arena);
     }
     record_edit_add_header(&letter, REPLAY_NOTE REPLAY_NOTE_PLUGIN,
                            replay->mask, arena);
