@@ -96,6 +96,7 @@ static void letter_add(struct letter_writing *writing,
     max_align_t room[2048 / sizeof(max_align_t)];
     struct arena arena = {0};
     struct letter_headers headers = {.count = record->headers_count};
+    struct record letter = *record;
 
     if (rules->log_append_time || !validate_takes_timestamp(rules, timestamp)) {
         timestamp = rules->now_ms;
@@ -112,13 +113,18 @@ static void letter_add(struct letter_writing *writing,
     if (rules->needs_keys) {
         letter_note_place(&headers, writing);
     }
+    letter.headers = writer_output(&headers.writer);
+    letter.headers_count = headers.count;
+    if (letters->mask != NULL) {
+        letters->mask(letters->mask_arg, &letter, &arena);
+    }
     batch_builder_add(&writing->builder,
                       &(struct batch_record){
                           .timestamp = timestamp,
-                          .key = record->key,
-                          .value = record->value,
-                          .headers_count = headers.count,
-                          .headers_encoded = writer_output(&headers.writer),
+                          .key = letter.key,
+                          .value = letter.value,
+                          .headers_count = letter.headers_count,
+                          .headers_encoded = letter.headers,
                       });
     arena_reset(&arena);
 }

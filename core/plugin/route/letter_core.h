@@ -1,9 +1,10 @@
 /* letter_core.h - builds the part of a batch that goes to TOPIC.dlq.
  *
- * A dead letter is the record as its client sent it, followed by notes: the
- * headers tidemark.dlq.{topic,partition,stage,plugin,version,reason,client_id,
- * principal,at,timestamp}, all as text. "topic" is always the first note. The
- * letter's own timestamp is "at", so retention counts from then.
+ * A dead letter is the record as its client sent it, without the fields that
+ * `redact` keeps off the disk. Notes follow: the headers tidemark.dlq.{topic,
+ * partition,stage,plugin,version,reason,client_id,principal,at,timestamp}, all
+ * as text. "topic" is always the first note. The letter's own timestamp is
+ * "at", so retention counts from then.
  *
  * A replay must not overwrite later records of a compacted topic, so letters of
  * such a topic also note:
@@ -53,6 +54,9 @@ struct letter_batch {
     int32_t partition;
     struct str client_id;
     struct str principal;
+    /* Hides fields of a letter that has its notes. May be NULL. */
+    void (*mask)(void *arg, struct record *letter, struct arena *arena);
+    void *mask_arg;
     size_t plain_bytes_max; /* a larger batch is always compressed */
     size_t bytes_max;
 };
