@@ -10,8 +10,7 @@
 -- Relative paths start at the folder of this file. The command line overrides
 -- the file:  tidemark serve --set limits.memory=1GiB
 
--- With strict = true, a line that you remove goes back to its default, and
--- `tidemark apply --yes` deletes no records or replicas without --allow-delete.
+-- With strict = true, a line that you remove goes back to its default.
 -- strict = true
 
 node = {

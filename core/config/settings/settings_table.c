@@ -623,8 +623,9 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
          .about = "What the topic holds, in up to 4096 bytes. false: none."},
     [TOPIC_PROTECT] = ENTRY(
         "protect", FLAG, struct topic_given, protect, NULL, 0, 1, NULL, "true",
-        "true: nobody can delete the topic until an apply has set false. "
-        "Without this line, the topic stays as it is."),
+        "true: nobody can delete or trim the topic, or shorten its retention, "
+        "until an apply has set false. Without this line, the topic stays as "
+        "it is."),
 };
 
 /* Only for the list of settings: view/view_take.c checks them. */

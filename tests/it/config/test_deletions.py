@@ -79,7 +79,7 @@ def test_a_start_keeps_the_records_until_an_apply_has_the_flag(site, line):
     assert "100 records" in site.apply(code=1)[0]
     site.apply("--allow-delete")
     site.run("plan")
-    if "compact" not in line:
+    if "-1" not in line:
         until(lambda: first_offset(site, "t") == 100)
 
 
@@ -101,7 +101,7 @@ def test_a_broker_takes_new_serializers_but_keeps_the_letters(site, read_again):
     assert "could delete dead letters" in site.broker.log()
     assert_keeps(site, "t.dlq", 5)
     out = site.apply(code=1)[0]
-    assert "5 records of t.dlq" in out and "flip" not in out
+    assert "5 records of t.dlq" in out and "flip" in site.run("export")[0]
     site.apply("--allow-delete")
     until(lambda: first_offset(site, "t.dlq") == 5)
 

@@ -25,7 +25,8 @@ INDEX = ROOT / "core/docs/README.md"
 
 def is_reference(path):
     return path.parent.name == "reference" or str(path.relative_to(ROOT)) in (
-        "core/docs/differences.md", LIBRARY, "plugins/REFERENCE.md")
+        "core/docs/differences.md", "core/docs/changelog.md", LIBRARY,
+        "plugins/REFERENCE.md")
 
 
 def source_files():

@@ -11,7 +11,7 @@ import { addPartitions, deleteTopic, placeOf, trimTopic } from "./topic-actions.
 
 /** The heading rarely changes, and each action refreshes it. */
 const EVERY_MS = 10_000;
-const PROTECTED = "The topic is protected. To delete it, first set protect = false in config.lua, and run tidemark apply.";
+const PROTECTED = "The topic is protected. To delete it or its records, first set protect = false in config.lua, and run tidemark apply.";
 
 /** @param {string} name */
 export const isInternal = (name) => name.startsWith("__lanes.");
@@ -81,7 +81,7 @@ function actionsOf(topic) {
   return !isInternal(topic.name) && [
     topic.view_of == null && [
       button("Add partitions", { icon: "plus", changes, denied: lacks("alter", "topic", topic.name), onclick: () => addPartitions(topic) }),
-      button("Trim", { icon: "clock", changes, denied: lacksDelete, onclick: () => trimTopic(topic) }),
+      button("Trim", { icon: "clock", changes, denied: topic.protect ? PROTECTED : lacksDelete, onclick: () => trimTopic(topic) }),
     ],
     button("Delete", {
       icon: "trash", kind: "danger", changes, denied: topic.protect ? PROTECTED : lacks("delete") && lacksDelete, onclick: () => deleteTopic(topic),
