@@ -195,7 +195,6 @@ struct plan_view {
 struct plan_run {
     struct str unknown; /* why it was not tried; null: it was */
     int32_t records;
-    int32_t withheld; /* by a plugin of the source; they get no call */
     int32_t timers;
     int64_t emitted[PIPELINE_TARGETS_MAX];  /* in the order of the targets */
     bool keeps_times[PIPELINE_TARGETS_MAX]; /* an emit is as old as its input */

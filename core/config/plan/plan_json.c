@@ -191,7 +191,6 @@ static void json_run(struct json *object, const struct plan_run *run,
         jsonwrite_end(&emitted);
         JSON_ADD(&trial, JSON_NUMBER("records", run->records),
                  JSON_NUMBER("timers", run->timers),
-                 JSON_NUMBER("withheld", run->withheld),
                  JSON_NUMBER("dead_letters", run->dead_letters),
                  JSON_NUMBER("failed", run->failed),
                  JSON_NUMBER("undecided", run->undecided),

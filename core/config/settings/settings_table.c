@@ -68,8 +68,8 @@ static const char *const settings_apply_to_words[] = {"all", "keyed", "unkeyed",
 static const char *const settings_shadow_words[] = {"live", "shadow", NULL};
 static const char *const settings_on_produce_words[] = {
     "reject", "dead_letter", "mark", "drop", "pass", NULL};
-static const char *const settings_on_fetch_words[] = {"null", "mark", "pass",
-                                                      NULL};
+static const char *const settings_on_fetch_words[] = {"stop", "mark", "pass",
+                                                      "null", NULL};
 
 const struct setting settings_scalars[] = {
     SETTING("node.id", INT, node.id, "1", 0, INT32_MAX, "node.id", "2",
@@ -652,18 +652,19 @@ const struct setting settings_of_view[VIEW_FIELDS] = {
               "value."},
     {.path = "on_error",
      .type = SETTING_WORD,
-     .initial = "skip",
+     .initial = "stop",
      .words = (const char *const[]){"skip", "stop", NULL},
-     .example = "stop",
+     .example = "skip",
      .about = "What happens to a record for which a plugin or select fails. "
-              "\"skip\": it is left out and counted; \"stop\": readers get "
-              "nothing behind it."},
+              "\"stop\": readers wait there; \"skip\": it is left out and "
+              "counted."},
     {.path = "tombstones",
      .type = SETTING_FLAG,
-     .initial = "false",
-     .example = "true",
+     .initial = "true",
+     .example = "false",
      .about = "Shows records without a value if they meet the conditions on "
-              "key and headers."},
+              "key and headers. A view that tests values shows none by "
+              "default, and must set this if its source is compacted."},
     {.path = "state",
      .type = SETTING_WORD,
      .initial = "present",
@@ -709,11 +710,12 @@ const struct setting settings_of_serializer[SERIALIZER_FIELDS] = {
         "header tidemark.mark; \"drop\": it is discarded; \"pass\": it is "
         "stored if the plugin failed, and rejected if the plugin refused it."),
     [SERIALIZER_ON_FETCH_ERROR] =
-        WORD("on_fetch_error", struct plugin_words, on_fetch_error, "null",
+        WORD("on_fetch_error", struct plugin_words, on_fetch_error, "stop",
              settings_on_fetch_words, NULL, "mark",
-             "What a reader gets if on_fetch fails. \"null\": a null value; "
-             "\"mark\": the unmasked value and the header tidemark.mark; "
-             "\"pass\": the unmasked value."),
+             "What happens if on_fetch or decode fails. \"stop\": readers wait "
+             "at the record; \"mark\": they get the unmasked value and the "
+             "header tidemark.mark; \"pass\": they get the unmasked value. "
+             "\"null\" is the former name of \"stop\"."),
     [SERIALIZER_ALLOW_KEY_CHANGE] =
         ENTRY("allow_key_change", FLAG, struct plugin_words, allow_key_change,
               "false", 0, 1, NULL, "true",
