@@ -41,11 +41,11 @@ def refused(node, folder, *more):
 
 
 @contextlib.contextmanager
-def restored(folder, **settings):
+def restored(folder, *options, **settings):
     """A running broker with the contents of a backup."""
     with Node(**settings) as node:
         node.log.touch()
-        run("restore", folder, "--data", node.data)
+        run("restore", folder, "--data", node.data, *options)
         yield node.start()
 
 

@@ -1,6 +1,7 @@
 """`tidemark backup` and `restore` are killed, lose the power or fill the disk
 at their n-th call, for every n."""
 import itertools
+import json
 import shutil
 
 import pytest
@@ -48,8 +49,8 @@ def changed(tmp_path):
         yield node, before
 
 
-def held(folder):
-    with restored(folder) as copy:
+def held(folder, *options):
+    with restored(folder, *options) as copy:
         return contents(copy)
 
 
@@ -57,6 +58,8 @@ def held(folder):
 def test_a_backup_is_the_old_or_the_new_one(changed, tmp_path, how, step):
     node, before = changed
     after = contents(node)
+    first = "--as-of", json.loads(run(
+        "restore", tmp_path / "first", "--list", "--json").stdout)["began_at"]
     folder, journal = tmp_path / "backup", tmp_path / "journal"
     for n in itertools.count(1, step):
         shutil.rmtree(folder, ignore_errors=True)
@@ -70,12 +73,14 @@ def test_a_backup_is_the_old_or_the_new_one(changed, tmp_path, how, step):
         if how == "power":
             disk.play(journal)
             power.write_tree(folder, disk.left("nothing"))
+        assert held(folder, *first) == before, n
         if done.returncode == 0:
             assert n > 1 and held(folder) == after
             return
         assert held(folder) in (before, after), n
         backup(node, folder, "--quick")
         assert held(folder) == after, n
+        assert held(folder, *first) == before, n
 
 
 @faults("kill", "enospc")

@@ -1,6 +1,7 @@
 /* backup.c - a run from its beginning to its commit.
  *
- * 1. Lock the backup, and check that it is of this cluster.
+ * 1. Lock the backup, check that it is of this cluster, and remove the states
+ *    that have expired.
  * 2. Hold compaction back.
  * 3. Fix the moment: copy meta.db, then ask where the partitions end. So the
  *    committed offsets are older than these ends.
@@ -118,7 +119,7 @@ static enum err backup_open(struct backup *b, struct why *why)
     }
     (void)str_copy(str_of(state->cluster_id), b->run.cluster_id,
                    sizeof(b->run.cluster_id));
-    b->run.run = MAX(store->finished.run + 1, store->progress.run);
+    b->run.run = store_next_run(store);
     return ERR_NONE;
 }
 
@@ -424,6 +425,7 @@ enum err backup_run(const struct backup_options *options,
     if (!err && b.store.finished.run > 0) {
         err = tiered_check_store(&b.origin.state, options->data_folder, why);
     }
+    err = err ? err : earlier_expire(&b.store.earlier, b.run.began_ms, why);
     err = err ? err : backup_hold(&b, why);
     err = err ? err : backup_list(&b, why);
     if (!err) {

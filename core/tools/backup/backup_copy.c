@@ -68,12 +68,12 @@ static enum err copy_restart(struct backup *b, struct backup_job *job,
     struct why note;
 
     if (keeps_old) {
-        (void)why_set(
-            &note, ERR_NONE,
-            "the cluster no longer has some records below offset "
-            "%" PRId64 " that the backup has; the partition is "
-            "copied again, and its old files move to \"%s/cut/%" PRId64 "\"",
-            p->end, b->store.folder, b->run.run);
+        (void)why_set(&note, ERR_NONE,
+                      "the cluster no longer has some records below offset "
+                      "%" PRId64 " that the backup has; the partition is "
+                      "copied again, and its old files move to \"" STORE_CUT
+                      "\"",
+                      p->end, b->store.folder, b->run.run);
         report->note(report->arg, false, p->name, note.text);
     }
     job->is_damaged = false;

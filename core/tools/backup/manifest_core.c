@@ -121,6 +121,18 @@ int64_t manifest_bytes(const struct manifest *manifest)
     return bytes;
 }
 
+int64_t manifest_count_dropped(const struct manifest_partition *p,
+                               const struct manifest *later)
+{
+    const struct manifest_partition *now =
+        manifest_find(later, str_of(p->name));
+    int64_t shared = now == NULL || !uuid_eq(now->topic_id, p->topic_id)
+                         ? 0
+                         : MIN(p->end, now->end) - MAX(p->start, now->start);
+
+    return p->end - p->start - MAX(shared, (int64_t)0);
+}
+
 /* --- to text --- */
 
 static size_t manifest_encode_partition(const struct manifest_partition *p,

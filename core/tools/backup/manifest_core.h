@@ -83,6 +83,9 @@ void manifest_clear(struct manifest_partition *p);
 void manifest_raise_start(struct manifest_partition *p, int64_t start);
 int64_t manifest_partition_bytes(const struct manifest_partition *p);
 int64_t manifest_bytes(const struct manifest *manifest);
+/* Counts the offsets of a partition that a later manifest no longer has. */
+int64_t manifest_count_dropped(const struct manifest_partition *p,
+                               const struct manifest *later);
 
 /* From mem_. */
 char *manifest_encode(const struct manifest *manifest, size_t *bytes);

@@ -6,6 +6,7 @@
 #include "tools/backup/tree.h"
 #include "base/escape.h"
 #include "base/must.h"
+#include "base/units.h"
 #include "metadata/db/db.h"
 #include "cluster/quorum/offline.h"
 #include "cluster/quorum/quorum.h"
@@ -172,6 +173,7 @@ static struct recover_input recover_draw(const struct recovery *r)
 {
     struct recover_input input = {.node_id = r->node_id,
                                   .is_restore = r->options.is_restore,
+                                  .ages = r->options.ages,
                                   .adopts = !r->options.is_restore &&
                                             (r->quorum_fault.text[0] != '\0' ||
                                              r->db_fault.text[0] != '\0')};
@@ -278,16 +280,39 @@ static void recover_note_readers(struct recovery *r, const struct report *to)
     }
 }
 
+static void recover_note_raised(struct recovery *r, const struct report *to)
+{
+    struct arena *arena = &r->arena;
+
+    for (size_t i = 0; i < r->report.raised_count; i++) {
+        const struct recover_raise *it = &r->report.raised[i];
+        struct str text =
+            it->to_ms < 0
+                ? STR_LIT(
+                      "retention.ms is now -1, so that the restored records "
+                      "stay; the backup does not have the old default")
+                : arena_printf(arena,
+                               "retention.ms is raised from %s to %s, so that "
+                               "the restored records stay",
+                               units_duration_readable(arena, it->from_ms),
+                               units_duration_readable(arena, it->to_ms));
+
+        to->note(to->arg, false, it->topic.ptr, text.ptr);
+    }
+}
+
 enum err recover_restored(const char *folder, int32_t node_id,
-                          const struct report *report, struct why *why)
+                          struct recover_ages ages, const struct report *report,
+                          struct why *why)
 {
     struct recover_options options = {
-        .folder = folder, .node_id = node_id, .is_restore = true};
+        .folder = folder, .node_id = node_id, .is_restore = true, .ages = ages};
     struct recovery recovery;
     enum err err = recover_prepare(&options, &recovery, why);
 
     err = err ? err : recover_commit(&recovery, why);
     if (!err) {
+        recover_note_raised(&recovery, report);
         recover_note_readers(&recovery, report);
     }
     recover_free(&recovery);

@@ -22,6 +22,7 @@ struct recover_options {
      * whole, and the old one is not kept. The new cluster is not a successor
      * of the old one, which may still run. */
     bool is_restore;
+    struct recover_ages ages; /* of a restore; borrowed */
 };
 
 /* Where the metadata comes from. */
@@ -74,8 +75,10 @@ void recover_free(struct recovery *recovery);
 
 /* All three calls, with is_restore: for a folder that has a meta.db and
  * partitions in log/, but no quorum/. node_id: any. report: gets a note for
- * each group that goes back, or may repeat records. */
+ * each raised retention, and each group that goes back or may repeat records.
+ */
 MUST_USE enum err recover_restored(const char *folder, int32_t node_id,
+                                   struct recover_ages ages,
                                    const struct report *report,
                                    struct why *why);
 

@@ -14,7 +14,10 @@
 
 enum {
     RECOVER_EPOCH_GAP = 1000,
-    RECOVER_PARTITIONS_MAX = 1000000, /* of a topic that is rebuilt */
+    RECOVER_PARTITIONS_MAX = 1000000,  /* of a topic that is rebuilt */
+    RECOVER_AGE_STEP_MS = 3600 * 1000, /* the age of a backup is rounded up */
+    /* A restore keeps the retention if no record expires within this time. */
+    RECOVER_EXPIRY_NEAR_MS = 24 * 3600 * 1000,
 };
 
 struct rewrite {
@@ -542,6 +545,59 @@ static enum err rewrite_defaults(struct rewrite *r)
                                               .report_defaults = report});
 }
 
+/* --- retention --- */
+
+/* The topic's retention plus the backup's age. The store's copy of the metadata
+ * has no time, but it lists the newest object, and the oldest one still. */
+static int64_t rewrite_longer_retention(const struct rewrite *r,
+                                        const struct topic *topic,
+                                        const struct recover_age *age)
+{
+    struct str name = STR_LIT("retention.ms");
+    int64_t retention_ms = topic->settings.retention_ms;
+    int64_t began_ms = r->input->ages.began_ms >= 0
+                           ? r->input->ages.began_ms
+                           : MIN(age->newest_ms, age->oldest_ms + retention_ms);
+    int64_t age_ms = MAX(r->input->now_ms - began_ms, (int64_t)0);
+
+    if (str_is_null(topic_find_override(topic, name)) &&
+        str_is_null(defaults_in_force(r->state->configs, name, r->arena))) {
+        return -1; /* the old config file may have had any default */
+    }
+    return retention_ms +
+           (age_ms / RECOVER_AGE_STEP_MS + 1) * RECOVER_AGE_STEP_MS;
+}
+
+/* Records have aged in the backup, where nobody could read them. */
+static enum err rewrite_retention(struct rewrite *r,
+                                  const struct recover_age *age)
+{
+    const struct topic *topic =
+        topics_find_id(&r->state->topics, age->topic_id);
+    struct command_alter_topic_config config = {.name =
+                                                    STR_LIT("retention.ms")};
+    struct recover_raise raise = {.from_ms = topic->settings.retention_ms};
+
+    if ((topic->settings.cleanup_policy & TOPIC_CLEANUP_DELETE) == 0 ||
+        raise.from_ms < 0 || age->newest_ms < 0 ||
+        r->input->now_ms + RECOVER_EXPIRY_NEAR_MS - age->oldest_ms <=
+            raise.from_ms) {
+        return ERR_NONE;
+    }
+    raise.topic = arena_str(r->arena, topic->name);
+    raise.to_ms = rewrite_longer_retention(r, topic, age);
+    config.value = arena_printf(r->arena, "%lld", (long long)raise.to_ms);
+    *ARRAY_PUSH_LEAN(r->arena, r->report->raised, r->report->raised_count) =
+        raise;
+    return rewrite_apply(
+        r, &(struct command){.type = COMMAND_ALTER_TOPIC,
+                             .alter_topic = {.topic_id = age->topic_id,
+                                             .configs = &config,
+                                             .configs_count = 1,
+                                             .at_ms = r->input->now_ms,
+                                             .source = STR_LIT("restore")}});
+}
+
 /* --- offsets of groups --- */
 
 static int rewrite_compare_fates(const void *a, const void *b)
@@ -827,6 +883,9 @@ enum err recover_core_apply(struct state *state,
     rewrite_survey(&r);
     err = rewrite_members(&r);
     err = err ? err : rewrite_defaults(&r);
+    for (size_t i = 0; !err && i < input->ages.count; i++) {
+        err = rewrite_retention(&r, &input->ages.topics[i]);
+    }
     err = err ? err : rewrite_holds(&r);
     err = err ? err : rewrite_barriers(&r);
     err = err ? err : rewrite_transactions(&r);

@@ -30,6 +30,19 @@ struct recover_copy {
     size_t ahead_count;
 };
 
+/* The timestamps of a restored topic's batches and objects. */
+struct recover_age {
+    struct uuid topic_id;
+    int64_t oldest_ms;
+    int64_t newest_ms; /* -1: none has a timestamp */
+};
+
+struct recover_ages {
+    int64_t began_ms; /* the time of the backup; -1: unknown */
+    struct recover_age *topics;
+    size_t count;
+};
+
 struct recover_input {
     int32_t node_id;
     int64_t disk_id;
@@ -39,6 +52,7 @@ struct recover_input {
     size_t copies_count;
     bool adopts;     /* folders that the state does not know become topics */
     bool is_restore; /* see struct recover_options */
+    struct recover_ages ages; /* only of a restore */
 };
 
 enum recover_fate {
@@ -68,6 +82,13 @@ struct recover_backlog {
     int64_t records;
 };
 
+/* A retention.ms that a restore has raised. */
+struct recover_raise {
+    struct str topic;
+    int64_t from_ms;
+    int64_t to_ms; /* -1: the metadata lacks the default that the topic had */
+};
+
 struct recover_report {
     char old_cluster_id[CLUSTER_ID_BYTES + 1]; /* "": unknown */
     char cluster_id[CLUSTER_ID_BYTES + 1];
@@ -76,6 +97,8 @@ struct recover_report {
     struct cut_positions lowered;
     struct recover_backlog *backlogs; /* only of a restore; sorted */
     size_t backlogs_count;
+    struct recover_raise *raised;
+    size_t raised_count;
     struct str *adopted; /* topics that were rebuilt from their folders */
     size_t adopted_count;
     bool has_store; /* which the new cluster must claim */

@@ -28,4 +28,11 @@ struct report_summary {
     bool has_store;       /* of a restore: its cluster had one */
 };
 
+/* A state that a restore can choose. */
+struct report_state {
+    struct report_summary summary;
+    int64_t dropped;     /* its offsets that the next state lacks */
+    const char *most_in; /* the partition with most of them; NULL: none */
+};
+
 #endif

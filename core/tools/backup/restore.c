@@ -234,13 +234,17 @@ static enum err restore_build(struct restore *r, struct why *why)
 {
     const char *log = restore_path(r, r->draft, "log");
     char meta[NAMES_PATH_BYTES];
+    struct recover_ages ages = {
+        .began_ms = r->options->tier == NULL ? r->store.finished.began_ms : -1,
+        .count = topics_count(&r->state.topics)};
     enum err err = restore_clear(r, why);
 
+    ages.topics = arena_array(&r->arena, ages.count, sizeof(*ages.topics));
     store_meta_path(&r->store, r->store.finished.meta_place, meta);
     err = err ? err : disk_make_folder(disk_real(), log, why);
-    err =
-        err ? err
-            : restore_logs(&r->store, &r->state, log, &r->options->report, why);
+    err = err ? err
+              : restore_logs(&r->store, &r->state, log, &r->options->report,
+                             ages.topics, why);
     err = err ? err
               : db_copy_file(disk_real(), meta,
                              restore_path(r, r->draft, STORE_META), why);
@@ -252,7 +256,7 @@ static enum err restore_build(struct restore *r, struct why *why)
                       strerror(errno));
     }
     err = err ? err
-              : recover_restored(r->draft, r->options->node_id,
+              : recover_restored(r->draft, r->options->node_id, ages,
                                  &r->options->report, why);
     err = err ? err : restore_settle(r, r->draft, why);
     (void)syncfs(r->lock_fd); /* the owners, and the folders above */
@@ -300,7 +304,8 @@ static enum err restore_open_backup(struct restore *r,
                                     struct why *why)
 {
     const struct restore_options *options = r->options;
-    enum err err = store_open_reader(&r->store, options->folder, why);
+    enum err err =
+        store_open_reader(&r->store, options->folder, options->as_of_ms, why);
 
     if (!err && options->data_folder != NULL) {
         err = restore_check_empty(r, why);

@@ -10,6 +10,7 @@ struct store_options;
 
 struct restore_options {
     const char *folder; /* of the backup */
+    int64_t as_of_ms;   /* chooses its state; INT64_MAX: the newest */
     /* In its place: the store's copy of meta.db is a backup without records,
      * and of an unknown time. */
     const struct store_options *tier;

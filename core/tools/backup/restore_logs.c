@@ -9,7 +9,6 @@
 #include "tools/backup/restore_txn_core.h"
 #include "metadata/model/mirror_core.h"
 #include "base/mem.h"
-#include "base/units.h"
 #include "tools/client/client_topic.h"
 #include "storage/log/log.h"
 #include "storage/files/small_files.h"
@@ -33,8 +32,8 @@ struct restorer {
     enum err err; /* the first one */
     struct why *why;
     size_t topics_at;
-    int64_t expired_bytes; /* of the topic: see restorer_has_expired() */
-    struct topic *topic;   /* the partition that is being written: */
+    struct recover_age *age; /* of the topic */
+    struct topic *topic;     /* the partition that is being written: */
     int32_t index;
     char *path;
     struct manifest_partition files;
@@ -101,15 +100,12 @@ static struct log_config restorer_config(const struct topic_settings *settings)
         .flush_ms = INT64_MAX};
 }
 
-/* Whether this time has passed the topic's retention since the backup began. */
-static bool restorer_has_expired(const struct restorer *r, int64_t time_ms)
+static void restorer_note_time(struct restorer *r, int64_t time_ms)
 {
-    const struct topic_settings *settings = &r->topic->settings;
-
-    return (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
-           settings->retention_ms >= 0 && time_ms >= 0 &&
-           time_ms >= r->store->finished.began_ms - settings->retention_ms &&
-           time_ms < env_wall_ms(r->env) - settings->retention_ms;
+    if (time_ms >= 0) {
+        r->age->oldest_ms = MIN(r->age->oldest_ms, time_ms);
+        r->age->newest_ms = MAX(r->age->newest_ms, time_ms);
+    }
 }
 
 /* A topic that was deleted during the backup has no files. A journal starts
@@ -140,10 +136,7 @@ static void restorer_choose_files(struct restorer *r, const char *name)
         restore_txns_continue(&r->txns, tier);
     }
     for (int32_t i = 0; tier != NULL && i < tier->objects.count; i++) {
-        const struct tier_object *object = tier_partition_at(tier, i);
-
-        r->expired_bytes +=
-            restorer_has_expired(r, object->newest_at_ms) ? object->bytes : 0;
+        restorer_note_time(r, tier_partition_at(tier, i)->newest_at_ms);
     }
 }
 
@@ -182,26 +175,6 @@ static enum err restorer_append(struct restorer *r, struct str batches,
                : ERR_NONE;
 }
 
-static void restorer_report_expired(struct restorer *r)
-{
-    struct arena arena = {0};
-
-    r->report->note(
-        r->report->arg, false, r->topic->name.ptr,
-        arena_printf(
-            &arena,
-            "%s of records have passed the retention of %s since the backup, "
-            "so the broker will delete them: to keep them, raise retention.ms "
-            "within 5 minutes of its start (storage.retention_check)%s",
-            units_size_about(&arena, r->expired_bytes),
-            units_duration_readable(&arena, r->topic->settings.retention_ms),
-            r->topic->settings.is_tiered ? ", before `tidemark tier claim` and "
-                                           "any other change of its config"
-                                         : "")
-            .ptr);
-    arena_reset(&arena);
-}
-
 /* Leaves out the batches that lie wholly below the start. */
 static enum err restorer_write(struct restorer *r, uint8_t *batches,
                                size_t bytes, struct why *why)
@@ -222,8 +195,7 @@ static enum err restorer_write(struct restorer *r, uint8_t *batches,
         }
         if (!err && r->has_batches) {
             restore_txns_note(&r->txns, batches + at, &batch);
-            r->expired_bytes +=
-                restorer_has_expired(r, batch.max_timestamp) ? batch.bytes : 0;
+            restorer_note_time(r, batch.max_timestamp);
         }
         backup_clear_producer(batches + at);
     }
@@ -302,12 +274,13 @@ static bool restorer_advance(struct restorer *r)
     if (r->topic != NULL && ++r->index < r->topic->partitions_count) {
         return true;
     }
-    if (r->topic != NULL && r->expired_bytes > 0) {
-        restorer_report_expired(r);
-    }
-    r->expired_bytes = 0;
+    r->age += r->topic != NULL;
     r->index = 0;
-    return topics_next(&r->state->topics, &r->topics_at, &r->topic);
+    if (!topics_next(&r->state->topics, &r->topics_at, &r->topic)) {
+        return false;
+    }
+    *r->age = (struct recover_age){r->topic->id, INT64_MAX, -1};
+    return true;
 }
 
 static void restorer_turn(struct env_timer *timer)
@@ -336,13 +309,15 @@ static void restorer_start(void *arg)
 
 enum err restore_logs(const struct backup_store *store,
                       const struct state *state, const char *folder,
-                      const struct report *report, struct why *why)
+                      const struct report *report, struct recover_age *ages,
+                      struct why *why)
 {
     struct disk_ops ops = *disk_real()->ops;
     struct restorer r = {.store = store,
                          .state = state,
                          .folder = folder,
                          .report = report,
+                         .age = ages,
                          .disk = {&ops},
                          .turn.fire = restorer_turn,
                          .total_bytes = manifest_bytes(&store->finished),

@@ -1,6 +1,7 @@
 /* tree.c - see tree.h. */
 #include "tools/backup/tree.h"
 
+#include "base/mem.h"
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -47,6 +48,22 @@ enum err tree_is_empty(const char *folder, const char *spare, bool *is_empty,
     }
     *is_empty = entry == NULL;
     arena_reset(&arena);
+    return err;
+}
+
+enum err tree_make(const char *folder, struct why *why)
+{
+    char *parent;
+    enum err err;
+
+    if (disk_exists(disk_real(), folder)) {
+        return ERR_NONE;
+    }
+    parent = disk_parent(folder);
+    err = strcmp(parent, folder) == 0 ? ERR_NONE : tree_make(parent, why);
+    err = err ? err : disk_make_folder(disk_real(), folder, why);
+    err = err ? err : disk_sync_folder(disk_real(), parent, why);
+    mem_free(parent);
     return err;
 }
 

@@ -20,6 +20,8 @@ MUST_USE enum err tree_list(const char *folder, struct arena *arena,
  */
 MUST_USE enum err tree_is_empty(const char *folder, const char *spare,
                                 bool *is_empty, struct why *why);
+/* Creates a folder and its missing parents, durably. */
+MUST_USE enum err tree_make(const char *folder, struct why *why);
 /* Removes an entry and everything below it. */
 MUST_USE enum err tree_remove_entry(const struct tree_entry *entry,
                                     struct why *why);

@@ -8,8 +8,10 @@
 #include "base/streams.h"
 #include "base/units.h"
 #include "config/settings/settings.h"
+#include "io/loop/cluster_time.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
+#include "tools/client/place.h"
 #include "tools/cluster/ops_commands.h"
 #include <limits.h>
 #include <stdlib.h>
@@ -314,6 +316,75 @@ static void restore_perform(struct cli *cli, struct restore_options *options)
     }
 }
 
+static void restore_list(struct cli *cli, const char *folder)
+{
+    struct arena *arena = cli->args->arena;
+    struct print_table table = {
+        arena,
+        {"AS OF", "PARTITIONS", "SIZE", "DROPPED NEXT", "MOST IN"},
+        .columns = 5};
+    struct report_state *states = NULL;
+    size_t count = 0;
+    enum err err = store_list_states(folder, arena, &states, &count, &cli->why);
+
+    while (count-- > 0) {
+        const struct report_state *it = &states[count];
+        char time[PRINT_TIME_BYTES];
+        struct str cells[] = {
+            arena_str(arena, str_of(print_time(it->summary.began_ms, time))),
+            print_number(arena, it->summary.partitions),
+            str_of(units_size_about(arena, it->summary.bytes)),
+            print_number(arena, it->dropped),
+            str_of(it->most_in == NULL ? "-" : it->most_in)};
+
+        if (args_has(cli->args, "json")) {
+            JSON_ROW(stdout, JSON_WORD("kind", "state"),
+                     JSON_NUMBER("began_at", it->summary.began_ms),
+                     JSON_NUMBER("partitions", it->summary.partitions),
+                     JSON_NUMBER("bytes", it->summary.bytes),
+                     JSON_NUMBER("dropped", it->dropped),
+                     JSON_NULL_IF(it->most_in == NULL,
+                                  JSON_TEXT("most_in", cells[4])));
+        } else {
+            print_table_add(&table, cells);
+        }
+    }
+    if (table.first != NULL) {
+        print_table_out(&table, stdout);
+    }
+    fflush(stdout);
+    cli_check(cli, err);
+}
+
+/* Reads --as-of, and checks that it and --list fit the other options. */
+static void restore_read_state(struct cli *cli, struct restore_options *options)
+{
+    const struct args *args = cli->args;
+    const char *text = args_value(args, "as-of");
+    struct place place = {.number = INT64_MAX};
+
+    if (args_has(args, "from-tier") &&
+        (text != NULL || args_has(args, "list"))) {
+        cli_misuse(cli, "the store has only one state: --as-of and --list need "
+                        "the folder of a BACKUP");
+    } else if (args_has(args, "list") &&
+               (text != NULL || args_has(args, "check") ||
+                args_has(args, "data"))) {
+        cli_misuse(cli, "--list only lists the states: leave out --as-of, "
+                        "--check and --data");
+    } else if (text != NULL &&
+               (place_parse(text, cluster_time_now_ms(), &place, NULL) ||
+                place.kind == PLACE_LAST ||
+                place.number <
+                    (place.kind == PLACE_OFFSET ? PLACE_TIME_MIN : 0))) {
+        cli_misuse(cli,
+                   "--as-of: expected a time such as '2026-11-25 02:00+01:00' "
+                   "or a duration such as 2h (ago), got \"%s\"",
+                   text);
+    }
+    options->as_of_ms = place.number;
+}
+
 int restore_verb(const struct args *args)
 {
     struct restore_options options = {.data_folder = args_value(args, "data"),
@@ -327,6 +398,7 @@ int restore_verb(const struct args *args)
                             "and run it there")) {
         return ARGS_MISUSED;
     }
+    restore_read_state(&cli, &options);
     if (is_from_tier == (args->operand_count > 0)) {
         cli_misuse(&cli, "give either the folder of a BACKUP, or --from-tier");
     } else if (is_from_tier) {
@@ -337,7 +409,9 @@ int restore_verb(const struct args *args)
     } else {
         options.folder = args->operands[0];
     }
-    if (cli_is_ok(&cli)) {
+    if (cli_is_ok(&cli) && args_has(args, "list")) {
+        restore_list(&cli, options.folder);
+    } else if (cli_is_ok(&cli)) {
         restore_perform(&cli, &options);
     }
     settings_free(settings);

@@ -13,7 +13,7 @@
 enum { DOCTOR_BROKERS_MAX = 100, DOCTOR_RESOURCE_BROKER = 4 };
 
 /* One place that clients connect to. */
-struct place {
+struct server_place {
     struct doctor *doctor;
     const char *check;
     struct str host;
@@ -33,7 +33,7 @@ void doctor_tell(struct doctor *doctor, const char *check,
                  &(struct doctor_finding){check, status, text, remedy});
 }
 
-static void place_problem(struct place *place, struct str text,
+static void place_problem(struct server_place *place, struct str text,
                           struct str remedy)
 {
     doctor_tell(place->doctor, place->check, DOCTOR_PROBLEM,
@@ -43,7 +43,7 @@ static void place_problem(struct place *place, struct str text,
 }
 
 /* Says which address works, and which one comes before it. */
-static void place_tell_order(struct place *place)
+static void place_tell_order(struct server_place *place)
 {
     const struct doctor_reach *reach = &place->reach;
     struct arena *arena = &place->doctor->arena;
@@ -64,7 +64,7 @@ static void place_tell_order(struct place *place)
 }
 
 /* Nothing accepts a connection. */
-static void place_tell_closed(struct place *place)
+static void place_tell_closed(struct server_place *place)
 {
     const struct doctor_reach *reach = &place->reach;
     struct arena *arena = &place->doctor->arena;
@@ -84,7 +84,7 @@ static void place_tell_closed(struct place *place)
 }
 
 /* Whether there is a connection; if not, says why. */
-static bool place_connect(struct place *place)
+static bool place_connect(struct server_place *place)
 {
     struct doctor_reach *reach = &place->reach;
 
@@ -127,14 +127,14 @@ static const struct {
                         EXCHANGE_TURNED_AWAY},
 };
 
-static void place_tell_kind(struct place *place, enum doctor_kind kind)
+static void place_tell_kind(struct server_place *place, enum doctor_kind kind)
 {
     place_problem(place, str_of(place_strangers[kind].text),
                   str_of(place_strangers[kind].remedy));
 }
 
 /* A greeting or a request has failed. */
-static void place_tell_failure(struct place *place, enum err err,
+static void place_tell_failure(struct server_place *place, enum err err,
                                const struct why *why, const char *remedy)
 {
     struct connection *connection = &place->reach.connection;
@@ -151,7 +151,7 @@ static void place_tell_failure(struct place *place, enum err err,
 }
 
 /* Whether a Kafka broker is there; if not, says what it is. */
-static bool place_is_kafka(struct place *place)
+static bool place_is_kafka(struct server_place *place)
 {
     enum doctor_kind kind =
         doctor_probe(&place->reach.connection, place->doctor->answer_ms);
@@ -163,7 +163,8 @@ static bool place_is_kafka(struct place *place)
 }
 
 /* Asks for the brokers. response: in the arena. */
-static bool place_ask(struct place *place, struct metadata_response *response)
+static bool place_ask(struct server_place *place,
+                      struct metadata_response *response)
 {
     struct connection *connection = &place->reach.connection;
     struct exchange x = {.arena = &place->doctor->arena};
@@ -187,7 +188,7 @@ static bool place_ask(struct place *place, struct metadata_response *response)
 /* Metadata does not say which broker answers, but a broker describes only its
  * own settings. ERR_INVALID_REQUEST: another broker than the expected one is
  * there. After other errors, that is unknown. */
-static enum err place_ask_identity(struct place *place)
+static enum err place_ask_identity(struct server_place *place)
 {
     struct exchange x = {.arena = &place->doctor->arena};
     struct str key = STR_LIT("broker.id");
@@ -213,7 +214,7 @@ static enum err place_ask_identity(struct place *place)
 
 /* Prepares the connection for TLS and a login. The certificate must match the
  * host's name, so the connection cannot use the address that was found. */
-static void place_secure(struct place *place,
+static void place_secure(struct server_place *place,
                          const struct credentials *credentials)
 {
     struct connection *connection = &place->reach.connection;
@@ -225,7 +226,8 @@ static void place_secure(struct place *place,
 }
 
 /* Looks at the place; true: a Kafka broker answers there. */
-static bool place_look(struct place *place, struct metadata_response *response)
+static bool place_look(struct server_place *place,
+                       struct metadata_response *response)
 {
     const struct credentials *credentials = place->doctor->credentials;
     bool is_secure = credentials_use_sasl(credentials) ||
@@ -257,7 +259,7 @@ static bool server_is_shared(const struct metadata_response *told,
 }
 
 /* A broker of the right cluster answers. */
-static void place_tell_identity(struct place *place,
+static void place_tell_identity(struct server_place *place,
                                 const struct metadata_response *told)
 {
     struct doctor *doctor = place->doctor;
@@ -289,7 +291,7 @@ static void server_check_broker(struct doctor *doctor,
 {
     struct arena *arena = &doctor->arena;
     struct str cluster = told->cluster_id;
-    struct place place = {
+    struct server_place place = {
         .doctor = doctor,
         .check = "advertised",
         .expected = told->brokers_count > 1 ? broker : NULL,
@@ -337,7 +339,7 @@ void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
                          struct str *cluster)
 {
     struct arena *arena = &doctor->arena;
-    struct place place = {
+    struct server_place place = {
         .doctor = doctor,
         .check = "server",
         .host = host,
@@ -379,7 +381,7 @@ static enum err listener_greet(struct connection *connection,
     return err ? err : connection_start_tls(connection, why);
 }
 
-static void listener_look(struct place *place,
+static void listener_look(struct server_place *place,
                           const struct doctor_listener *listener)
 {
     struct arena *arena = &place->doctor->arena;
@@ -408,7 +410,7 @@ void doctor_check_listener(struct doctor *doctor,
 {
     const struct credentials credentials = {
         .uses_tls = listener->trusted != NULL, .ca_file = listener->trusted};
-    struct place place = {
+    struct server_place place = {
         .doctor = doctor,
         .check = "server",
         .host = listener->host,

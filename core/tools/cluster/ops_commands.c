@@ -42,6 +42,10 @@ static const struct args_option restore_options[] = {
     {"data", "FOLDER", "the data folder to make; new or empty"},
     {"node-id", "ID", "the node.id of its broker (default: 1)"},
     {"check", NULL, "only check the backup"},
+    {"list", NULL, "only list the states that the backup keeps"},
+    {"as-of", "TIME",
+     "take the last state up to this time, or this long\nago (default: the "
+     "newest)"},
     {"from-tier", NULL,
      "in place of BACKUP: the uploaded records and the\n"
      "metadata in the store of tiered storage"},
@@ -187,7 +191,9 @@ static const struct args_command ops_table[] = {
          "ACLs.\nFrom another "
          "machine it needs a superuser's profile.\nA later run copies only "
          "the changes.\n"
-         "A run that fails leaves the earlier backup whole.\n\n"
+         "A run that fails leaves the earlier backup whole. A run that "
+         "succeeds keeps\n"
+         "the earlier state for three days: see `tidemark restore --list`.\n\n"
          "Exits with 0 if the backup is complete, otherwise with 1.",
      .example = "tidemark backup /mnt/backup/tidemark --rate 50MiB",
      OPTIONS(backup_options),
@@ -198,7 +204,8 @@ static const struct args_command ops_table[] = {
      .about =
          "Checks a backup and makes a data folder of it. The result is a "
          "new cluster of\none broker, to which other brokers can be "
-         "added.\n\n"
+         "added. Where records would\nexpire, it raises retention.ms by the "
+         "age of the backup.\n\n"
          "If all disks are lost and there is no backup:\n"
          "  tidemark restore --from-tier --config /etc/tidemark/config.lua\n\n"
          "Exits with 1 if the backup is damaged.",

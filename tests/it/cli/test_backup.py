@@ -4,7 +4,6 @@ import os
 import shutil
 import signal
 import stat
-import time
 from pathlib import Path
 
 import pytest
@@ -74,32 +73,11 @@ def test_no_broker_starts_in_a_backup(node, folder):
     config.write_text('listeners = { { bind = "127.0.0.1:0" } }')
     assert "is a backup" in run("serve", "--config", config, "--set",
                                 f"node.data_dir={folder}", status=1).stderr
+    assert "Restart all consumers and transactional producers" in run(
+        "restore", folder, "--data", folder.parent / "restored").stdout
     assert "is a backup" in run("cluster", "recover", "--data", folder, "--yes",
                                 status=1).stderr
     assert_restores(node, folder)
-
-
-def test_a_restore_names_records_that_have_expired_since_the_backup(folder):
-    """Each topic has a record for every second from `first` on."""
-    now = int(time.time() * 1000)
-    with Node() as node:
-        node.start()
-        for topic, first, configs in (
-                ("brief", now, {}), ("ancient", 1, {}),
-                ("week", now, {"retention.ms": "604800000"}),
-                ("forever", now, {"retention.ms": "-1"}),
-                ("table", now, {"cleanup.policy": "compact"})):
-            create(node, topic, **{"retention.ms": "1", **configs})
-            with node.connect() as connection:
-                calls.append(connection, topic, *(
-                    records.batch([b"a"], key=b"k", timestamp=first + 1000 * n)
-                    for n in range(60)))
-        began = backup(node, folder)["began_at"]
-    until(lambda: time.time() * 1000 > began + 1100, 60)
-    done = run("restore", folder, "--data", folder.parent / "restored")
-    note, = done.stderr.splitlines()
-    assert note.startswith("note: brief: ") and "raise retention.ms" in note
-    assert "Restart all consumers and transactional producers" in done.stdout
 
 
 def test_records_configs_and_offsets_come_back(node, folder):
@@ -148,7 +126,7 @@ def test_a_later_run_copies_only_the_changes_and_follows_them(node, folder):
     assert sorted(os.listdir(folder / "log")) == [
         "again-0", "kept-0", "kept-1", "trimmed-0"]
     assert sorted(os.listdir(folder)) == [
-        "backup.lock", "log", "manifest", "meta.db"]
+        "backup.lock", "earlier", "log", "manifest", "meta.db"]
     assert_restores(node, folder)
     with restored(folder) as copy:
         write(copy, "emptied", b"next")
@@ -288,7 +266,7 @@ def test_a_broker_that_was_rolled_back_destroys_no_record(node, folder):
     node.start()
     write(node, "t", b"only in the backup")
     create(node, "u")
-    backup(node, folder)
+    first = backup(node, folder)
     node.stop()
     shutil.rmtree(node.data)
     (node.folder / "snapshot").rename(node.data)
@@ -299,6 +277,8 @@ def test_a_broker_that_was_rolled_back_destroys_no_record(node, folder):
         create(node, topic)
     write(node, "t", b"b", b"c")
     assert "cut/2" in backup(node, folder)["notes"][0]["text"]
+    with restored(folder, "--as-of", first["began_at"]) as copy:
+        assert read(copy, "t")[-1] == (1, b"only in the backup")
     assert "only in the backup" in run(
         "log", "dump", folder / "cut" / "2", "--records").stdout
     assert_restores(node, folder)

@@ -189,7 +189,7 @@ def test_a_run_keeps_its_records_while_the_store_is_away(node, store, folder):
 
 
 @pytest.mark.slow
-def test_a_restore_warns_of_stored_records_that_have_expired(node, store):
+def test_a_restore_keeps_stored_records_that_have_expired(node, store):
     create(node, KEPT | {"retention.ms": "20000"})
     write(node, "t", *[BIG] * 15)
     expiry = time.time() + 20
@@ -197,11 +197,17 @@ def test_a_restore_warns_of_stored_records_that_have_expired(node, store):
     await_copy(node, store)
     node.stop()
     until("the records expire", lambda: time.time() > expiry)
-    with Node(**{"tier.folder": str(store)}) as new:
-        assert "have passed the retention" in run(
+    with Node(**{"tier.folder": str(store),
+                 "storage.retention_check": "50ms"}) as new:
+        assert "retention.ms is raised from 20s" in run(
             "restore", "--from-tier", "--config", config_of(store), "--data",
             new.data).stderr
-        assert len(read(new.start(), "t")) == 10
+        run("tier", "claim", "--yes", "--data", new.start().data)
+        with new.connect() as connection:
+            calls.create(connection, "canary", **{"retention.ms": "1"})
+        write(new, "canary", b"old")
+        until("retention has run", lambda: not read(new, "canary"))
+        assert len(read(new, "t")) == 10
 
 
 def test_a_trim_passes_all_objects_during_a_run(node, store, folder):
