@@ -20,8 +20,10 @@ struct produce_job {
     int64_t added;        /* records */
     int64_t written_line; /* this line and all before it are acknowledged */
     int64_t shown_ms;
-    int64_t begun_ms;  /* since 1970 */
-    int64_t oldest_ms; /* that, or an earlier timestamp of a record */
+    int64_t begun_ms;     /* since 1970 */
+    int64_t retention_ms; /* by timestamps; -1: none or unknown */
+    bool has_retention;   /* it is asked for at the first older record */
+    bool has_expired;     /* the last record was refused for its age */
     char *file; /* the bytes of --file, from mem_; NULL: it is not given */
     size_t file_bytes;
 };
@@ -39,6 +41,6 @@ void produce_warn_of_format(struct produce_job *job, bool has_failed);
 void produce_match_keys(struct produce_job *job);
 
 /* produce_report.c: prints the notes, the warnings and the result. */
-void produce_report(const struct produce_job *job, bool has_failed);
+void produce_report(const struct produce_job *job);
 
 #endif

@@ -1,35 +1,7 @@
 /* produce_report.c - tells the user what became of the records. */
-#include "base/units.h"
 #include "tools/cli/print.h"
-#include "tools/client/configs.h"
 #include "tools/topic/produce_job.h"
 #include <inttypes.h>
-
-/* A copy keeps its timestamps, so retention may delete it within minutes. */
-static void produce_warn_of_age(const struct produce_job *job, struct str topic)
-{
-    struct describe_configs_response_result configs;
-    struct arena *arena = job->cli.args->arena;
-    int64_t retention_ms;
-    struct why why;
-
-    if (job->oldest_ms < job->begun_ms &&
-        configs_ask(job->cli.client, topic, arena, &configs, &why) ==
-            ERR_NONE &&
-        str_to_i64(configs_value(&configs, STR_LIT("retention.ms")),
-                   &retention_ms) &&
-        retention_ms >= 0 && job->begun_ms - job->oldest_ms > retention_ms &&
-        !str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
-                STR_LIT("compact")) &&
-        !str_eq(configs_value(&configs, STR_LIT("message.timestamp.type")),
-                STR_LIT("LogAppendTime"))) {
-        fprintf(stderr,
-                "warning: some records are older than the retention of \"%s\" "
-                "(%s), so the broker may delete them at once: raise its "
-                "retention.ms, and check that they are still there\n",
-                topic.ptr, units_duration_readable(arena, retention_ms));
-    }
-}
 
 static void produce_note_blanks(const struct input *input)
 {
@@ -101,7 +73,7 @@ static void produce_print_json(const struct produce_job *job, int64_t stored)
     jsonwrite_end_row(&row);
 }
 
-void produce_report(const struct produce_job *job, bool has_failed)
+void produce_report(const struct produce_job *job)
 {
     const struct args *args = job->cli.args;
     const char *topic = args->operands[0];
@@ -110,9 +82,6 @@ void produce_report(const struct produce_job *job, bool has_failed)
                      report->dropped;
 
     produce_note_blanks(&job->input);
-    if (!has_failed) {
-        produce_warn_of_age(job, str_of(topic));
-    }
     if (job->encoder.has_other_keys) {
         fprintf(stderr,
                 "warning: the topic's latest keys have version %d of %s; some "

@@ -9,17 +9,19 @@
  * 4. At the end of the input (or Ctrl-C) the rest is sent and counted.
  *
  * Failure modes:
- * - A line that cannot become a record: all lines before it are written, and
- *   the message tells how to continue behind them.
+ * - A line that cannot become a record, or whose timestamp has expired: all
+ *   lines before it are written, and the message tells how to continue.
  * - A row of CSV that fails the check before sending: nothing is written.
  * - A record that is too large, or with --csv or --encode one that the topic
  *   refuses: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
 #include "base/registry.h"
 #include "base/streams.h"
+#include "base/units.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
+#include "tools/client/configs.h"
 #include "base/mem.h"
 #include "io/loop/file.h"
 #include "tools/topic/produce_job.h"
@@ -61,6 +63,54 @@ static enum err produce_encode(struct produce_job *job,
     return record_encoder_apply(&job->encoder, record, why);
 }
 
+static enum err produce_ask_retention(struct produce_job *job, struct why *why)
+{
+    const struct args *args = job->cli.args;
+    struct describe_configs_response_result configs;
+    enum err err = sender_flush(job->sender, why);
+
+    err = err ? err
+              : configs_ask(job->cli.client, str_of(args->operands[0]),
+                            args->arena, &configs, why);
+    job->has_retention = true;
+    if (err ||
+        !str_to_i64(configs_value(&configs, STR_LIT("retention.ms")),
+                    &job->retention_ms) ||
+        str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
+               STR_LIT("compact")) ||
+        str_eq(configs_value(&configs, STR_LIT("message.timestamp.type")),
+               STR_LIT("LogAppendTime"))) {
+        job->retention_ms = -1;
+    }
+    return err;
+}
+
+/* A copy keeps its timestamps, so retention could delete it within minutes. */
+static enum err produce_check_age(struct produce_job *job, int64_t timestamp,
+                                  struct why *why)
+{
+    struct arena *arena = job->cli.args->arena;
+    const char *topic = job->cli.args->operands[0];
+    char time[PRINT_TIME_BYTES];
+    enum err err;
+
+    if (timestamp < 0 || timestamp >= job->begun_ms) {
+        return ERR_NONE;
+    }
+    err = job->has_retention ? ERR_NONE : produce_ask_retention(job, why);
+    if (err || job->retention_ms < 0 ||
+        input_now_ms() - timestamp <= job->retention_ms) {
+        return err;
+    }
+    job->has_expired = true;
+    return why_set(why, ERR_INVALID,
+                   "the record is from %s, so the retention of %s would delete "
+                   "it at once: raise that with `tidemark topic alter %s "
+                   "--config retention.ms=DURATION`, or leave out the timestamps",
+                   print_time(timestamp, time),
+                   units_duration_readable(arena, job->retention_ms), topic);
+}
+
 /* Hands a record to the sender. */
 static enum err produce_add(void *arg, const struct sender_record *record,
                             struct why *why)
@@ -79,6 +129,10 @@ static enum err produce_add(void *arg, const struct sender_record *record,
     if (err || job->sender == NULL) {
         return err;
     }
+    err = produce_check_age(job, record->record.timestamp, why);
+    if (err) {
+        return err;
+    }
     if (job->added == 0 && !job->input.encodes_values) {
         job->sends_plain_json = value.len > 0 && value.ptr[0] == '{';
     }
@@ -87,9 +141,6 @@ static enum err produce_add(void *arg, const struct sender_record *record,
         fputs("note: this looks like the output of `consume --json`; to copy "
               "its records, add --json\n",
               stderr);
-    }
-    if (record->record.timestamp >= 0) {
-        job->oldest_ms = MIN(job->oldest_ms, record->record.timestamp);
     }
     return sender_add(job->sender, &out, why);
 }
@@ -114,14 +165,14 @@ static enum err produce_bad_line(const struct produce_job *job, int64_t number,
             why, ERR_INVALID,
             "%s, line %" PRId64 ": %.380s; nothing was written%s", job->source,
             number, cause,
-            job->csv.input == NULL ? ": correct the line and try again" : "");
+            job->csv.input == NULL && !job->has_expired ? ": correct the line and try again" : "");
     }
     return why_set(
         why, ERR_INVALID,
         "%s, line %" PRId64
-        ": %.380s; the %slines before it are written: correct this one "
-        "and continue with --from-line %" PRId64,
-        job->source, number, cause, job->refused > 0 ? "other " : "", number);
+        ": %.380s; the %slines before it are written: %scontinue with --from-line %" PRId64,
+        job->source, number, cause, job->refused > 0 ? "other " : "",
+        job->has_expired ? "" : "correct this one and ", number);
 }
 
 /* The message for records that are too large. cause: of the first one. */
@@ -447,7 +498,7 @@ int produce_verb(const struct args *args)
     enum err err = ERR_NONE;
 
     job.input.arg = &job;
-    job.begun_ms = job.oldest_ms = input_now_ms();
+    job.begun_ms = input_now_ms();
     produce_options(cli, &options);
     produce_input_options(&job);
     if (args_has(args, "csv")) {
@@ -472,7 +523,7 @@ int produce_verb(const struct args *args)
                                        : produce_values(&job, &cli->why);
         produce_progress(&job, true);
         produce_warn_of_format(&job, err == ERR_INVALID_RECORD);
-        produce_report(&job, err != ERR_NONE);
+        produce_report(&job);
         sender_close(job.sender);
     }
     csv_input_end(&job.csv);

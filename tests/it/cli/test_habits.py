@@ -46,15 +46,32 @@ def test_a_server_with_tls_is_never_asked_without(bootstrap):
         "topic", "list", "--server", f"SSL://{bootstrap}", code=2).stderr
 
 
-def test_a_copy_that_retention_would_delete_gets_a_warning(bootstrap, create,
-                                                           topic):
+def test_a_copy_that_retention_would_delete_is_refused(bootstrap, create,
+                                                       topic):
     old = '{"topic":"t","offset":0,"timestamp":1700000000000,"value":"v"}'
     create(topic)
     create(topic + "-kept", **{"retention.ms": "-1"})
+    create(topic + "-new", **{"message.timestamp.type": "LogAppendTime"})
 
-    def copy(*words):
-        return command("produce", *words, "--server", bootstrap,
-                       data=old).stderr
-    assert "older than the retention" in copy(topic, "--json")
+    def copy(*words, data=old, code=0):
+        return command("produce", *words, "--server", bootstrap, data=data,
+                       code=code).stderr
+
+    def values():
+        return command("consume", topic, "--from", "first", "--to", "end",
+                       "--server", bootstrap).stdout.split()
+
+    said = copy(topic, "--json", code=1)
+    assert "the retention of 7d would delete it" in said
+    assert said.endswith("; nothing was written\n")
+    mixed = '{"topic":"t","offset":0,"value":"fresh"}\n' + old
+    assert "written: continue with --from-line 2" in copy(
+        topic, "--json", data=mixed, code=1)
+    assert values() == ["fresh"]
+    remedy = said.split("`")[1].replace("DURATION", "36500d").split()[1:]
+    command(*remedy, "--server", bootstrap)
+    copy(topic, "--json", "--from-line", "2", data=mixed)
+    assert values() == ["fresh", "v"]
     assert copy(topic + "-kept", "--json") == ""
+    assert copy(topic + "-new", "--json") == ""
     assert "add --json" in copy(topic)
