@@ -1,7 +1,9 @@
 /* group_listing.c - the partitions that group.offsets lists: those that a group
- * has committed, those of some topics, or those of the group's last change. */
+ * reads, those of some topics, or those of the group's last change. */
 #include "server/admin/groups.h"
+#include "base/array.h"
 #include "cluster/replica/replicas.h"
+#include "metadata/model/pipeline_core.h"
 #include "metadata/model/stored_queue_core.h"
 #include <stdlib.h>
 
@@ -76,31 +78,83 @@ static bool listing_reserve(struct group_listing *o, size_t count)
     return true;
 }
 
-/* All that the group has committed. */
-static bool listing_fill_committed(struct group_listing *o)
+/* A topic of a group. offsets: NULL stands for all its partitions. */
+struct listing_part {
+    const struct topic *topic;
+    const struct offsets_topic *offsets;
+};
+
+/* As in the table lag, a group that has joined reads all partitions of its
+ * topics, and a pipeline all partitions of its present sources. */
+static size_t listing_find_parts(const struct group_listing *o,
+                                 bool lists_unread, struct listing_part **out)
 {
     const struct state *state = listing_state(o);
     const struct offsets_group *group =
         offsets_find_group(&state->offsets, o->group_id);
+    const struct stored_group *stored =
+        groups_find(&state->groups, o->group_id);
+    const struct pipeline *pipeline =
+        pipelines_find(state->topics.pipelines, pipeline_of_group(o->group_id));
+    bool is_whole = lists_unread && stored != NULL &&
+                    (str_eq(stored->protocol_type, STR_LIT("consumer")) ||
+                     groups_is_share(&state->groups, o->group_id));
     size_t count = 0;
 
+    if (lists_unread && pipeline != NULL) {
+        for (int32_t i = 0; i < pipeline->sources_count; i++) {
+            *ARRAY_PUSH_LEAN(&o->call->arena, *out, count) =
+                (struct listing_part){
+                    topics_find(&state->topics, pipeline->sources[i]), NULL};
+        }
+        return count;
+    }
     for (int32_t i = 0; group != NULL && i < group->count; i++) {
-        count += (size_t)group->topics[i].count;
+        *ARRAY_PUSH_LEAN(&o->call->arena, *out, count) = (struct listing_part){
+            topics_find_id(&state->topics, group->topics[i].topic_id),
+            is_whole ? NULL : &group->topics[i]};
+    }
+    return count;
+}
+
+/* The source of a waiting pipeline may be missing. */
+static int32_t listing_count_part(const struct group_listing *o,
+                                  const struct listing_part *part)
+{
+    if (part->topic == NULL || !group_may_list(o->call, part->topic)) {
+        return 0;
+    }
+    return part->offsets != NULL
+               ? part->offsets->count
+               : topics_resolve(&listing_state(o)->topics, part->topic)
+                     ->partitions_count;
+}
+
+/* All that the group has committed, or with "unread" all that it reads. */
+static bool listing_fill_own(struct group_listing *o)
+{
+    struct listing_part *parts = NULL;
+    size_t parts_count = listing_find_parts(
+        o, jsontree_member(o->call->request, "unread")->whole != 0, &parts);
+    size_t count = 0;
+
+    for (size_t i = 0; i < parts_count; i++) {
+        count += (size_t)listing_count_part(o, &parts[i]);
     }
     if (!listing_reserve(o, count)) {
         return false;
     }
-    for (int32_t i = 0; group != NULL && i < group->count; i++) {
-        const struct topic *topic =
-            topics_find_id(&state->topics, group->topics[i].topic_id);
-        struct str name = arena_str(&o->call->arena, topic->name);
+    for (size_t i = 0; i < parts_count; i++) {
+        const struct listing_part *part = &parts[i];
+        int32_t partitions = listing_count_part(o, part);
+        struct str name = partitions == 0
+                              ? STR_NULL
+                              : arena_str(&o->call->arena, part->topic->name);
 
-        if (!group_may_list(o->call, topic)) {
-            continue;
-        }
-        for (int32_t j = 0; j < group->topics[i].count; j++) {
-            (void)listing_add(o, topic, name,
-                              group->topics[i].items[j].partition);
+        for (int32_t j = 0; j < partitions; j++) {
+            (void)listing_add(
+                o, part->topic, name,
+                part->offsets == NULL ? j : part->offsets->items[j].partition);
         }
     }
     return true;
@@ -228,7 +282,7 @@ bool group_listing_fill(struct group_listing *o)
     if (o->undo) {
         is_filled = listing_fill_before(o);
     } else {
-        is_filled = topics == NULL ? listing_fill_committed(o)
+        is_filled = topics == NULL ? listing_fill_own(o)
                                    : listing_fill_topics(o, topics->first);
     }
     if (is_filled) {

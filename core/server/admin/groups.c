@@ -344,6 +344,7 @@ const struct admin_verb admin_group_verbs[] = {
     {"group.offsets",
      "Lists what a group has committed, with the begin and end of each "
      "partition; \"group\"; \"topics\": an array, all their partitions; "
+     "\"unread\": true, also the partitions that it reads without a commit; "
      "\"time\": also finds the first record from then on; \"undo\": true, only "
      "partitions of the last reset, undo or deletion, and what was there "
      "before; \"delete\": true, members of other topics are no refusal.",

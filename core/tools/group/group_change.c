@@ -125,6 +125,7 @@ static struct str group_change_request(const struct group_change *change,
         JSON_WORD("verb", "group.offsets"), JSON_TEXT("group", question->group),
         JSON_IF(question->topics_count > 0,
                 JSON_TEXTS("topics", question->topics, question->topics_count)),
+        JSON_IF(question->lists_unread, JSON_BOOL("unread", true)),
         JSON_IF(question->time_ms >= 0, JSON_NUMBER("time", question->time_ms)),
         JSON_IF(change->kind == GROUP_CHANGE_UNDO, JSON_BOOL("undo", true)),
         JSON_IF(change->kind == GROUP_CHANGE_DELETE_OFFSETS,
@@ -311,7 +312,7 @@ static void group_change_tell(struct group_change *change)
     putchar('\n');
 }
 
-static bool group_change_rewinds(const struct group_changed *group)
+bool group_change_rewinds(const struct group_changed *group)
 {
     for (const struct group_offset *o = group->offsets; o; o = o->next) {
         if (o->wanted >= 0 && o->wanted < o->committed) {
@@ -331,15 +332,7 @@ static void group_change_note_rewind(const struct group_changed *group,
                             "pipelines that read its targets get it twice\n",
                             STR_ARG(group->pipeline)));
     if (group->has_state) {
-        print_text(out, arena_printf(
-                            arena,
-                            "note: its state stays, so a join or window finds "
-                            "these records "
-                            "late, and other scripts count them twice. To "
-                            "start without it, run "
-                            "`tidemark topic delete %.*s" PIPELINE_STATE_SUFFIX
-                            "` while the pipeline is paused\n",
-                            STR_ARG(group->pipeline)));
+        fputs("note: it clears its state when it resumes\n", out);
     }
 }
 

@@ -68,7 +68,8 @@ struct group_question {
     struct str group;
     const struct str *topics; /* all their partitions; none: all committed */
     size_t topics_count;
-    int64_t time_ms; /* -1: nothing is searched */
+    int64_t time_ms;   /* -1: nothing is searched */
+    bool lists_unread; /* without topics: also its other rows of `lag` */
 };
 
 /* Sets the topics to those of --topic. */
@@ -84,6 +85,8 @@ MUST_USE enum err group_change_ask(struct group_change *change,
  * Errors: ERR_LEADER_NOT_AVAILABLE (the partition is not open). */
 MUST_USE enum err group_offset_choose(struct group_offset *offset,
                                       int64_t wanted, struct why *why);
+/* Whether a wanted offset lies before the committed one. */
+bool group_change_rewinds(const struct group_changed *group);
 /* Shows the change, asks, and sends it. A failure goes to change->cli. */
 void group_change_run(struct group_change *change);
 

@@ -241,42 +241,6 @@ static enum err reset_probe(struct reset *reset,
     return group_change_ask(&probe, question, out, why);
 }
 
-/* Without --topic, only partitions with an offset move. The others keep their
- * lag, so a note counts them. */
-static void reset_tell_left_out(struct reset *reset,
-                                const struct group_changed *group)
-{
-    struct group_question question = {.group = group->name, .time_ms = -1};
-    struct arena *arena = reset->change.arena;
-    const struct group_offset *example = NULL;
-    struct group_changed *whole;
-    struct str *names = NULL;
-    int64_t count = 0;
-
-    for (const struct group_offset *o = group->offsets; o; o = o->next) {
-        if (o->next == NULL || !str_eq(o->topic, o->next->topic)) {
-            *ARRAY_PUSH_LEAN(arena, names, question.topics_count) = o->topic;
-        }
-    }
-    question.topics = names;
-    if (reset_probe(reset, &question, arena, &whole, &(struct why){""})) {
-        return;
-    }
-    for (const struct group_offset *o = whole->offsets; o; o = o->next) {
-        if (o->committed < 0 && o->end > o->first && count++ == 0) {
-            example = o;
-        }
-    }
-    if (example != NULL) {
-        fprintf(stderr,
-                "note: the reset leaves out %" PRId64 " partition%s with "
-                "records but no committed offset, such as \"%.*s-%" PRId32
-                "\"; --topic resets all partitions of a topic\n",
-                count, count == 1 ? "" : "s", STR_ARG(example->topic),
-                example->partition);
-    }
-}
-
 /* --to and --shift */
 static enum err reset_plan(struct reset *reset, struct why *why)
 {
@@ -288,13 +252,9 @@ static enum err reset_plan(struct reset *reset, struct why *why)
                                        : reset->to.kind == PLACE_TIME) {
         question.time_ms = reset->to.number; /* below 0: nothing to search */
     }
+    question.lists_unread = args_has(reset->cli.args, "to");
     err = reset_ask(reset, &question, &group, why);
-    err = err ? err : reset_choose(reset, group, why);
-    if (!err && args_has(reset->cli.args, "to") && question.topics_count == 0 &&
-        reset->partition < 0) {
-        reset_tell_left_out(reset, group);
-    }
-    return err;
+    return err ? err : reset_choose(reset, group, why);
 }
 
 /* Names the topics that the group read then, or has offsets in now. */
@@ -589,6 +549,61 @@ static void reset_tell_uncounted(const struct group_change *change)
     }
 }
 
+/* Whether the group will be at the first record of all its partitions.
+ * whole: all of them; both lists are sorted alike. */
+static bool reset_reaches_start(const struct group_changed *group,
+                                const struct group_changed *whole)
+{
+    const struct group_offset *moved = group->offsets;
+
+    for (const struct group_offset *o = whole->offsets; o; o = o->next) {
+        int order = -1;
+
+        while (moved != NULL) {
+            order = str_cmp(moved->topic, o->topic);
+            order = order != 0 ? order : moved->partition - o->partition;
+            if (order >= 0) {
+                break;
+            }
+            moved = moved->next;
+        }
+        if (order == 0 ? moved->wanted > moved->first
+                       : o->committed > o->first) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A pipeline clears its state only at the start of all its sources. After any
+ * other rewind, its worker would stop. */
+static enum err reset_check_state(struct reset *reset, struct why *why)
+{
+    struct arena *arena = reset->change.arena;
+    enum err err = ERR_NONE;
+
+    for (const struct group_changed *g = reset->change.groups; !err && g;
+         g = g->next) {
+        struct group_question question = {
+            .group = g->name, .lists_unread = true, .time_ms = -1};
+        struct group_changed *whole;
+
+        if (!g->has_state || !group_change_rewinds(g)) {
+            continue;
+        }
+        err = reset_probe(reset, &question, arena, &whole, why);
+        if (!err && !reset_reaches_start(g, whole)) {
+            err =
+                why_set(why, ERR_INVALID,
+                        "pipeline \"%.*s\" has state, which would count these "
+                        "records twice: reset all its sources with `tidemark "
+                        "group reset %.*s --to first`, which clears the state",
+                        STR_ARG(g->pipeline), STR_ARG(g->name));
+        }
+    }
+    return err;
+}
+
 int group_verb_reset(const struct args *args)
 {
     struct reset reset = {.cli.args = args,
@@ -607,7 +622,8 @@ int group_verb_reset(const struct args *args)
         cli_check(cli, from_list ? reset_plan_list(&reset, &cli->why)
                        : args_has(args, "as-of")
                            ? reset_plan_past(&reset, &cli->why)
-                           : reset_plan(&reset, &cli->why))) {
+                           : reset_plan(&reset, &cli->why)) &&
+        cli_check(cli, reset_check_state(&reset, &cli->why))) {
         reset_tell_uncounted(&reset.change);
         group_change_run(&reset.change);
     }

@@ -109,8 +109,10 @@ static enum err unused_check_queues(struct unused *u,
     struct arena arena = {0};
     struct group_change change = {
         .cli = &u->cli, .kind = GROUP_CHANGE_DELETE, .arena = &arena};
-    struct group_question question = {group->name, group->queues,
-                                      group->queues_count, -1};
+    struct group_question question = {.group = group->name,
+                                      .topics = group->queues,
+                                      .topics_count = group->queues_count,
+                                      .time_ms = -1};
     struct group_changed *found;
     enum err err;
 

@@ -2,6 +2,7 @@
 offsets, or nothing changes at all."""
 import tarfile
 
+import confluent_kafka
 import pytest
 
 import calls
@@ -37,7 +38,8 @@ def test_a_consumer_reads_on_where_the_group_was_reset_to(
         bootstrap, groups, read):
     told = groups.run("reset", read, "--to", "7", "--dry-run")
     assert told.splitlines()[1].split() == [read, read, "0", "6", "7", "1", "-"]
-    assert groups.change("reset", read, "--to", "2") == {(read, 0): (6, 2)}
+    assert groups.change("reset", read, "--to", "2", "--partition", "0") == {
+        (read, 0): (6, 2)}
     with Member(CONFLUENT, bootstrap, read, read) as member:
         member.wait_records(8)
         assert [offset for _, offset, _ in member.records] == list(range(2, 10))
@@ -55,7 +57,7 @@ def test_offsets_stay_in_the_log(groups, read):
             ("--to", 99, 10), ("--shift", -2, 8), ("--shift", 5, 10),
             ("--to", -3, 7), ("--shift", -8, 0), ("--to", -99, 0),
             ("--to", "2100-01-01", 10), ("--to", "1h", 0)):
-        assert groups.change("reset", read, how, where) == {
+        assert groups.change("reset", read, how, where, "--partition", 0) == {
             (read, 0): (before, offset)}
         before = offset
 
@@ -214,20 +216,28 @@ def test_a_running_group_loses_a_topic_that_it_does_not_read(start_broker):
         assert calls.committed(raw, "g") == both
 
 
-def test_a_reset_tells_of_partitions_that_it_leaves_out(raw, groups, read):
-    def said(*how):
-        return command("group", "reset", read, *how, "--dry-run", "--data",
-                       groups.folder).stderr
-
-    assert said("--to", "end") == ""
+def test_a_reset_covers_partitions_without_a_commit(bootstrap, raw, groups,
+                                                    read):
     calls.append(raw, read, batch([b"x"]), partition=1)
-    assert said("--to", "end") == (
-        "note: the reset leaves out 1 partition with records but no committed "
-        f'offset, such as "{read}-1"; --topic resets all partitions of a '
-        "topic\n")
-    assert "also skips 1 record in" in said("--to", "end", "--topic", read)
-    for how in (("--to", "first", "--topic", read), ("--shift", "1"),
-                ("--to", "end", "--partition", "0")):
-        assert said(*how) == ""
+    assert "also skips 1 record in" in command(
+        "group", "reset", read, "--to", "end", "--dry-run", "--data",
+        groups.folder).stderr
+    assert groups.change("reset", read, "--shift", "1") == {(read, 0): (6, 7)}
+    assert groups.change("reset", read, "--to", "first") == {
+        (read, 0): (7, 0), (read, 1): (None, 0)}
+    consumer = confluent_kafka.Consumer(
+        {"bootstrap.servers": bootstrap, "group.id": read})
+    consumer.subscribe([read])
+    assert len(consumer.consume(11, 60)) == 11
+    consumer.close()
+
+
+def test_a_group_that_never_joined_keeps_its_partitions(raw, groups, topic,
+                                                        create):
+    create(topic, 2)
+    calls.append(raw, topic, batch([b"x"]))
+    assert calls.commit(raw, topic, topic, 1) == 0
+    assert groups.change("reset", topic, "--to", "first") == {
+        (topic, 0): (1, 0)}
     assert "name its topic with --topic" in groups.run(
-        "reset", read, "--to", "end", "--partition", "1", code=1)
+        "reset", topic, "--to", "end", "--partition", "1", code=1)
