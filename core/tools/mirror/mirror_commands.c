@@ -35,7 +35,9 @@ static const struct args_command mirror_table[] = {
               "\n\nStop the producers and consumers at the source first. The "
               "command watches the\nsource for 5 s. It changes nothing and "
               "exits with 1 if it finds lag, writes,\nan open transaction, "
-              "an active group, or a group that would skip records.\n\nWith "
+              "an active group, a group that would skip records,\na masked "
+              "copy, a missing "
+              "mask or another partitioner.\n\nWith "
               "--dry-run it is a drill, which also lists "
               "what readers would lack here.",
      .example = "tidemark mirror promote old orders payments",

@@ -129,6 +129,26 @@ static const struct jsontree *promote_watch(struct promote *p)
     return check.row;
 }
 
+static struct promote_topic promote_describe(const struct promote *p,
+                                             const struct mirror_status *status)
+{
+    const struct mirror_fault *masked = status->warnings;
+    struct promote_topic topic = {
+        .name = status->topic,
+        .problem = mirror_fault_line(p->arena, status->problem)};
+
+    if (status->state != MIRROR_IS_COPYING) {
+        topic.state = mirror_status_names[status->state];
+    } else if (status->problem != NULL) {
+        topic.state = "unsafe";
+    }
+    while (masked != NULL && strcmp(masked->cause, "masked") != 0) {
+        masked = masked->next;
+    }
+    topic.masked = mirror_fault_line(p->arena, masked);
+    return topic;
+}
+
 /* Lists what readers would lack, and fails the command with all reasons. */
 static void promote_check(struct promote *p)
 {
@@ -158,14 +178,7 @@ static void promote_check(struct promote *p)
     for (size_t i = 0; i < p->count; i++) {
         const struct mirror_status *status = map_find(&p->chosen, p->topics[i]);
 
-        topics[i].name = status->topic;
-        if (status->state != MIRROR_IS_COPYING) {
-            topics[i].state = mirror_status_names[status->state];
-            topics[i].problem = mirror_fault_line(p->arena, status->problem);
-        } else if (status->problem != NULL) {
-            topics[i].state = "unsafe";
-            topics[i].problem = mirror_fault_line(p->arena, status->problem);
-        }
+        topics[i] = promote_describe(p, status);
     }
     verdict = promote_judge(
         &(struct promote_input){topics, p->count, p->before, check}, p->arena);

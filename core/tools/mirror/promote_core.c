@@ -39,6 +39,15 @@ static void promote_add_refusal(struct judge *p, struct str topic,
     }
 }
 
+/* The same for a difference that the operator may have meant. */
+static void promote_add_forceable(struct judge *p, struct str topic,
+                                  const char *word, struct str reason)
+{
+    promote_add_refusal(
+        p, topic, word,
+        arena_printf(p->arena, "%s; or accept that with --force", reason.ptr));
+}
+
 static void promote_judge_topic(struct judge *p, struct str topic,
                                 const struct jsontree *row)
 {
@@ -63,6 +72,10 @@ static void promote_judge_topic(struct judge *p, struct str topic,
         if (str_eq(jsontree_member(at, "severity")->text, STR_LIT("unsafe"))) {
             promote_add_refusal(p, topic, "unsafe",
                                 promote_get_text(p, at, "problem"));
+        } else if (str_eq(jsontree_member(at, "cause")->text,
+                          STR_LIT("no_mask"))) {
+            promote_add_forceable(p, topic, "mask",
+                                  promote_get_text(p, at, "problem"));
         }
     }
     lag = jsontree_number(row, "lag");
@@ -191,6 +204,16 @@ struct promote_verdict promote_judge(const struct promote_input *input,
         } else {
             promote_judge_topic(&p, topic->name, map_find(&after, topic->name));
         }
+        if (!str_is_null(topic->masked)) {
+            promote_add_forceable(&p, topic->name, "mask", topic->masked);
+        }
+    }
+    for (const struct jsontree *at =
+             jsontree_member(input->after, "partitioners")->first;
+         at != NULL; at = at->next) {
+        promote_add_forceable(&p, promote_get_text(&p, at, "topic"),
+                              "partitioner",
+                              promote_get_text(&p, at, "problem"));
     }
     promote_judge_lost_groups(&p, &after);
     for (const struct jsontree *at =

@@ -16,6 +16,7 @@ struct promote_topic {
     struct str name;
     const char *state;  /* such as "stopped"; NULL: it is being copied */
     struct str problem; /* of that state */
+    struct str masked;  /* the broker's warning of that cause; null: none */
 };
 
 struct promote_input {

@@ -233,7 +233,8 @@ void promote_report_lacks(struct cli *cli, const struct map *chosen,
     if (check != NULL) {
         report_lacking_pipelines(cli, chosen, check, &count);
     }
-    if (check != NULL && count + gaps == 0 && warnings.first == NULL) {
+    if (check != NULL && count + gaps == 0 && warnings.first == NULL &&
+        jsontree_member(check, "partitioners")->first == NULL) {
         puts("Readers would lack nothing that the mirror can compare.");
     }
     mirror_problems_fini(&warnings);

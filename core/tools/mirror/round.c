@@ -42,6 +42,7 @@ static void round_run(struct round *round, int64_t asked)
     struct memtext topics;
     struct memtext groups;
     struct memtext lacks;
+    struct memtext partitioners;
     struct memtext resumed;
     struct json rows = jsonwrite_bare(memtext_open(&topics));
     const struct mirror_fault *problem = NULL;
@@ -50,6 +51,7 @@ static void round_run(struct round *round, int64_t asked)
 
     round->groups = jsonwrite_bare(memtext_open(&groups));
     round->lacks = jsonwrite_bare(memtext_open(&lacks));
+    round->partitioners = jsonwrite_bare(memtext_open(&partitioners));
     round->resumed = jsonwrite_bare(memtext_open(&resumed));
     round->groups_problem = NULL;
     round->warnings = NULL;
@@ -73,6 +75,8 @@ static void round_run(struct round *round, int64_t asked)
             JSON_IF(check,
                     JSON_ARRAY("groups", JSON_SPLICE(memtext_get(&groups))),
                     JSON_ARRAY("lacks", JSON_SPLICE(memtext_get(&lacks))),
+                    JSON_ARRAY("partitioners",
+                               JSON_SPLICE(memtext_get(&partitioners))),
                     JSON_ARRAY("resumed", JSON_SPLICE(memtext_get(&resumed)))));
         jsonwrite_end_row(&row);
         mirror_print(memtext_get(&text));
@@ -81,6 +85,7 @@ static void round_run(struct round *round, int64_t asked)
     memtext_free(&topics);
     memtext_free(&groups);
     memtext_free(&lacks);
+    memtext_free(&partitioners);
     memtext_free(&resumed);
     map_fini(&round->by_name);
     map_fini(&round->active_here);

@@ -76,27 +76,36 @@ static struct str lacks_compare_placements(struct str theirs, struct str ours,
                               list.ptr);
 }
 
+/* Notes it in a check if keys would change their partition here. */
 static void
 lacks_compare_partitioners(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here)
 {
-    struct str name = STR_LIT("tidemark.partitioner");
-    struct str theirs = configs_value(there, name);
-    struct str difference = lacks_compare_placements(
-        configs_value(there, STR_LIT(TOPIC_PLACEMENT)),
-        configs_value(here, STR_LIT(TOPIC_PLACEMENT)), &round->arena);
+    struct arena *arena = &round->arena;
+    struct str theirs = configs_value(there, STR_LIT("tidemark.partitioner"));
+    struct str ours = configs_value(here, STR_LIT("tidemark.partitioner"));
+    struct str difference =
+        theirs.len > 0 && !str_eq(theirs, ours)
+            ? arena_printf(
+                  arena, "has the partitioner %.*s at the source and %.*s here",
+                  STR_ARG(theirs),
+                  STR_ARG(ours.len > 0 ? ours : STR_LIT("none")))
+            : lacks_compare_placements(
+                  configs_value(there, STR_LIT(TOPIC_PLACEMENT)),
+                  configs_value(here, STR_LIT(TOPIC_PLACEMENT)), arena);
 
-    /* The caller reports a plugin with another name. */
-    if (!str_is_null(difference) &&
-        (theirs.len == 0 || str_eq(theirs, configs_value(here, name)))) {
-        round_note_lack(round, topic->name,
-                        arena_printf(&round->arena,
-                                     "the order of keys in topic \"%s\", which "
-                                     "%s, so keys may change their partition",
-                                     topic->name.ptr, difference.ptr),
-                        "apply the same partitioner, with the same plugin "
-                        "files and options, to both clusters");
+    if (!str_is_null(difference)) {
+        struct str problem = arena_printf(
+            arena,
+            "the topic %s, so keys may change their partition; apply the same "
+            "partitioner, with the same plugin files and options, to both "
+            "clusters",
+            difference.ptr);
+
+        JSON_ADD(&round->partitioners,
+                 JSON_OBJECT(NULL, JSON_TEXT("topic", topic->name),
+                             JSON_TEXT("problem", problem)));
     }
 }
 
@@ -104,27 +113,23 @@ void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here)
 {
-    static const char *const kinds[] = {"serializers", "partitioner"};
-    struct arena *arena = &round->arena;
+    struct str theirs = configs_value(there, STR_LIT("tidemark.serializers"));
+    struct str ours = configs_value(here, STR_LIT("tidemark.serializers"));
 
     round_compare_masks(round, topic, there, here);
-    if (topic->copy != NULL && round->is_check) {
-        lacks_compare_partitioners(round, topic, there, here);
+    if (topic->copy == NULL || !round->is_check) {
+        return;
     }
-    for (size_t i = 0; topic->copy != NULL && i < ARRAY_COUNT(kinds); i++) {
-        struct str name = arena_printf(arena, "tidemark.%s", kinds[i]);
-        struct str theirs = configs_value(there, name);
-        struct str ours = configs_value(here, name);
-
-        if (theirs.len > 0 && !str_eq(theirs, ours)) {
-            round_note_lack(
-                round, topic->name,
-                arena_printf(arena,
-                             "the %s %.*s of topic \"%s\", which has %.*s here",
-                             kinds[i], STR_ARG(theirs), topic->name.ptr,
-                             STR_ARG(ours.len > 0 ? ours : STR_LIT("none"))),
-                LACKS_REMEDY);
-        }
+    lacks_compare_partitioners(round, topic, there, here);
+    if (theirs.len > 0 && !str_eq(theirs, ours)) {
+        round_note_lack(
+            round, topic->name,
+            arena_printf(
+                &round->arena,
+                "the serializers %.*s of topic \"%s\", which has %.*s here",
+                STR_ARG(theirs), topic->name.ptr,
+                STR_ARG(ours.len > 0 ? ours : STR_LIT("none"))),
+            LACKS_REMEDY);
     }
 }
 

@@ -62,10 +62,11 @@ struct round {
     bool is_check;                     /* `mirror promote` has asked for it */
     bool is_resume;                    /* `mirror resume` has */
     bool is_tidemark;                  /* the source is */
-    bool has_ranges;     /* it sends the finished ranges of queues */
-    struct json groups;  /* the rows of a check */
-    struct json lacks;   /* likewise */
-    struct json resumed; /* likewise */
+    bool has_ranges;          /* it sends the finished ranges of queues */
+    struct json groups;       /* the rows of a check */
+    struct json lacks;        /* likewise */
+    struct json partitioners; /* likewise: the topics with another one here */
+    struct json resumed;      /* likewise */
     const struct mirror_fault *warnings; /* for all topics */
     struct command_note_copies news;     /* stored at the end of the round */
     const struct mirror_fault *groups_problem; /* may concern any topic */

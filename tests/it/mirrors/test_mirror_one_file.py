@@ -132,8 +132,9 @@ def test_the_file_applies_to_existing_copies_and_masks_at_once(
     assert "readers here see the hidden fields" in standby.run(
         "mirror", "status")
     until(lambda: "hidden fields" in standby.broker.log())
-    drill = standby.run("mirror", "promote", "old", "--dry-run")
-    for lack in ('the partitioner by-field of topic "orders"',
+    drill = standby.run("mirror", "promote", "old", "--dry-run", code=1)
+    for lack in ("orders: partitioner: the topic has the partitioner by-field",
+                 "orders: mask: the source has the mask redact",
                  "the serializers schema,redact", 'the view "names"',
                  'the pipeline "count"'):
         assert lack in drill
@@ -180,7 +181,22 @@ def test_a_masked_copy_needs_a_mask_once_the_mirror_is_exempt(
     until(lambda: "values, by redact at" in standby.run("mirror", "status"))
     main.apply(EXEMPT)
     assert "the mask redact and the copy has none" in standby.run(
-        "mirror", "promote", "old", "--dry-run")
+        "mirror", "promote", "old", "--dry-run", code=1)
+
+
+def test_a_masked_copy_is_promoted_only_by_force(tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SHOP)
+    order(main, 5)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SHOP + setting(main.bootstrap))
+    standby.read("orders", 5)
+    promote = "mirror", "promote", "old", "--yes"
+    said = standby.run(*promote, code=1)
+    assert "orders: mask: the copy has masked values" in said
+    assert "accept that with --force" in said
+    standby.mirrored("orders", state="copying")
+    standby.run(*promote, "--force")
+    standby.mirrored("orders", state="promoted")
 
 
 def test_a_field_that_only_the_source_masks_is_named(tmp_path, start_broker):
