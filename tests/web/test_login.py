@@ -2,8 +2,8 @@
 import pytest
 from playwright.sync_api import expect
 
-from brokers import unique
-from browser import NARROW, go, log_in, overflow
+from brokers import PASSWORD, unique
+from browser import NARROW, go, log_in, overflow, write
 
 
 def heading(page):
@@ -47,6 +47,45 @@ def test_a_password_login_lasts_until_the_user_is_deleted(secure, visit):
     page.get_by_role("button", name="Run", exact=True).click()
     expect(heading(page)).to_have_text("Log in")
     expect(page.locator(".notice")).to_have_text("Your login has ended.")
+
+
+@pytest.mark.parametrize("how", ["logout", "other tab", "other user"])
+def test_a_draft_belongs_to_its_user(secure, visit, how):
+    page = visit(secure.link())
+    expect(page.get_by_role("button", name="Log out")).to_be_visible()
+    address = page.url.split("#")[0]
+    go(page, "playground")
+    write(page, "return { api = 1 } -- s3cret")
+    page.reload()
+    expect(page.locator(".editor")).to_contain_text("s3cret")
+    go(page, "sql?q=select+s3cret")
+    expect(heading(page)).to_have_text("SQL")
+
+    tab = page if how == "logout" else page.context.new_page()
+    tab.goto(page.url)
+    if how == "other user":
+        user = secure.add_user(unique("bob"))
+        tab.evaluate("""async (login) => {
+          const answer = await fetch("api/login", { method: "POST",
+            headers: { "Content-Type": "application/json" },
+            body: JSON.stringify(login) });
+          localStorage.setItem("csrf", (await answer.json()).csrf);
+        }""", {"user": user, "password": PASSWORD})
+        expect(page.locator(".account")).to_contain_text(user)
+    else:
+        tab.get_by_role("button", name="Log out").click()
+        expect(heading(page)).to_have_text("Log in")
+    assert page.url == f"{address}#/"
+    assert "s3cret" not in page.evaluate(
+        "JSON.stringify([sessionStorage, localStorage])")
+
+    if how == "other user":
+        return  # bob may not open the playground
+    page.goto(secure.link())
+    expect(page.get_by_role("button", name="Log out")).to_be_visible()
+    go(page, "playground")
+    expect(page.locator(".editor")).to_contain_text("return")
+    expect(page.locator(".editor")).not_to_contain_text("s3cret")
 
 
 @pytest.mark.slow

@@ -1,5 +1,5 @@
 // Starts the console: logs in, and shows the page of the URL.
-import { ApiError, events, logIn, resumeLogin } from "./api.js";
+import { ApiError, events, logIn, resumeLogin, session } from "./api.js";
 import { frame } from "./frame.js";
 import { watchRights } from "./rights.js";
 import { currentView } from "./routes.js";
@@ -48,7 +48,23 @@ async function showPage() {
   if (!view.signal.aborted) show(section, content);
 }
 
+/**
+ * Drafts and the address may hold secrets, so they belong to the user of this tab.
+ * @param {string | null} user null: nobody is logged in
+ */
+function handOver(user) {
+  const last = sessionStorage.getItem("user");
+  if (user !== null && user === last) return;
+  sessionStorage.clear();
+  // A user whose login has only expired returns to the same page.
+  const hasExpired = user === null && localStorage.getItem("csrf") !== null;
+  if (last !== null && !hasExpired) history.replaceState(null, "", "#/");
+  const owner = hasExpired ? last : user;
+  if (owner !== null) sessionStorage.setItem("user", owner);
+}
+
 function enter() {
+  handOver(session.user);
   shown = frame();
   document.body.replaceChildren(shown.node);
   showPage();
@@ -58,6 +74,7 @@ function enter() {
 async function showLogin(reason) {
   const signal = leavePage();
   shown = null;
+  handOver(null);
   const { loginPage } = await import("./login.js");
   if (signal.aborted) return;
   document.body.replaceChildren(loginPage(enter, reason));
