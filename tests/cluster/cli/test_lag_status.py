@@ -392,7 +392,7 @@ def test_doctor_trusts_a_reader_of_a_view_after_a_failover(new_cluster):
     cluster.leader("t").stop()
     node = cluster.leader("t")
     told = node.cli("doctor", "--data", node.data, status=None).stdout
-    assert "consumer groups: no skipped records" in told
+    assert "skipped" not in told
 
 
 def test_a_pipeline_learns_no_long_patience(world):

@@ -1,15 +1,23 @@
-"""The table `losses` while leaders fail, and across an upgrade."""
+"""Retention that waits, and the table `losses`: while leaders fail, on full
+disks, and across an upgrade."""
 import random
 import time
 
 import pytest
 
+import calls
 import share
+from records import batch
+from reports import status
 from slow import SlowDisk
+from volumes import RESERVE, MadeUp, fill
 
 from cluster import until
 
-CONFIG = 'groups = { q = { queue = { start = "earliest" } } }'
+# The pattern * does not declare q, so retention does not wait for it.
+CONFIG = 'groups = { ["*"] = { queue = { start = "earliest" } } }'
+DECLARED = 'groups = { q = { queue = { start = "earliest" } } }'
+STORAGE_ERROR = 56
 LOSSES = ("select first_offset, end_offset, cause, accepted_at is not null "
           "from losses")
 SETTINGS = {"storage.retention_check": "100ms"}
@@ -35,6 +43,91 @@ def await_start(cluster, offset):
     until("retention", lambda: cluster.leader("t").cli(
         "sql", f"select live_log_start('t', 0) = {offset} as ok", "--json",
         status=None).stdout.strip() == '{"ok":1}')
+
+
+def await_cause(cluster, cause):
+    until(f"the problem {cause}", lambda: any(
+        problem.get("cause") == cause
+        for problem in status(cluster.leader("t"))["problem"]))
+
+
+def work(cluster, count):
+    with share.Member(cluster.bootstrap, "q", "t") as member:
+        jobs = member.take(count)
+        member.acknowledge(jobs)
+    return share.offsets(jobs)
+
+
+def test_every_leader_waits_for_a_declared_queue(new_cluster):
+    cluster = new_cluster(3, DECLARED, **SETTINGS).start()
+    cluster.create("t")
+    visit(cluster, 0)
+    put_expired(cluster)
+    await_cause(cluster, "waits")
+    assert work(cluster, 2) == [0, 1]
+    await_start(cluster, 2)
+    cluster.leader("t").kill()
+    await_cause(cluster, "waits")
+    assert work(cluster, 3) == [2, 3, 4]
+    await_start(cluster, 5)
+    assert cluster.leader("t").sql(LOSSES) == []
+
+
+@pytest.mark.parametrize("is_leader", [True, False])
+def test_only_the_producers_of_held_records_wait_for_space(new_cluster,
+                                                           is_leader):
+    def produce():
+        with leader.connect() as raw:
+            return calls.produce(raw, "t", batch([b"y"]))["ErrorCode"]
+
+    cluster = new_cluster(3, DECLARED, **SETTINGS)
+    volumes = {node.id: MadeUp(node.disk) for node in cluster}
+    for node in cluster:
+        node.spawn(**volumes[node.id].start)
+    cluster.wait_brokers()
+    cluster.create("t")
+    cluster.create("other")
+    visit(cluster, 0)
+    for _ in range(3):
+        cluster.produce("t", [b"x" * 500_000], timestamp=1000)
+    await_cause(cluster, "waits")
+    leader = cluster.leader("t")
+    short = leader if is_leader else cluster.others(leader)[0]
+    fill(volumes[short.id], but=RESERVE * 5 // 2)
+    until("a refusal", lambda: produce() == STORAGE_ERROR)
+    await_cause(cluster, "full")
+    cluster.produce("other", [b"x"])
+    assert cluster.leader("t") is leader
+    leader.cli("group", "delete", "q", "--yes")
+    until("an append", lambda: produce() == 0)
+
+
+def test_an_upgrade_alone_stops_no_queue_and_holds_nothing(new_cluster):
+    compacted = {"cleanup.policy": "compact"}
+    cluster = new_cluster(1, DECLARED, **SETTINGS,
+                          **{"cluster.max_feature_level": 11}).start()
+    node = cluster[1]
+    cluster.create("t")
+    cluster.create("t.dlq", **compacted)
+    visit(cluster, 0)
+    node.stop()
+    del node.settings["cluster.max_feature_level"]
+    cluster.start()
+    until("level 12", lambda: node.sql(
+        "select 1 from sqlite_master where name = 'awaited_apply'"))
+    node.stop()
+    cluster.start()
+    await_start(cluster, put_expired(cluster))
+    cluster.produce("t", [b"dead"])
+    with share.Member(cluster.bootstrap, "q", "t") as member:
+        member.acknowledge(member.take(1), share.REJECT)
+        until("the job is dropped", lambda: not member.fetch()
+              and node.sql("select offset from offsets") == [(6,)])
+    node.cli("topic", "trim", "t", "--before", "end", "--yes")
+    node.cli("apply", "--yes", "--data", node.data)
+    assert node.sql("select * from awaited_apply") == []
+    put_expired(cluster)
+    await_cause(cluster, "waits")
 
 
 @pytest.mark.parametrize("brokers, kills", [

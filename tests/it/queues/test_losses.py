@@ -1,5 +1,5 @@
-"""Deleted work of queues and pipelines: the warnings before, and the table
-`losses` afterwards."""
+"""Expired work of queues and pipelines: retention waits for it, or the table
+`losses` has it."""
 import os
 import pathlib
 import signal
@@ -9,6 +9,7 @@ import pytest
 
 import calls
 import share
+import tiering
 import txn
 from http_clients import LISTENER, Pages, value
 from pipelines import Operator
@@ -29,18 +30,16 @@ PICKY = """return { api = 1, on_record = function(record)
     for _ = 1, 30000 do end
   end
 end }"""
-DUE = """return { api = 1, route = function(record)
-  return { at = tonumber(record.value) }
-end }"""
 
 
 class Site(Operator):
-    """The topic t, with the queue q or the pipeline p."""
+    """The topic t, with the queue q or the pipeline p. The pattern * does not
+    declare q, so retention does not wait for it."""
 
     def __init__(self, path, broker):
         super().__init__(path, broker.dir())
         self.broker = broker
-        self.parts = {"hours": 100, "topic": "", "queue": "", "more": "",
+        self.parts = {"hours": 100, "topic": "", "queue": "*", "more": "",
                       "pipeline": None}
         self.declare()
 
@@ -50,12 +49,12 @@ class Site(Operator):
         self.apply(
             f"topics = {{ out = {{}}, t = {{ partitions = 1, config = {{ "
             f"['retention.ms'] = '{hours}h', {topic} }} }} }} {more}\n"
-            f"groups = {{ q = {{ queue = {{ start = 'earliest', lock = '1h', "
-            f"{queue} }} }} }}\n"
+            f"groups = {{ ['{queue}'] = {{ queue = {{ start = 'earliest', "
+            "lock = '1h' } } }\n"
             + ("" if pipeline is None else
                "pipelines = { p = { to = 'out', "
                + ("" if "from" in pipeline else "from = 't', ")
-               + pipeline + " } }"), picky=PICKY, due=DUE)
+               + pipeline + " } }"), picky=PICKY)
 
     def call(self, request, *args, **more):
         with Connection(self.broker.bootstrap) as raw:
@@ -75,6 +74,10 @@ class Site(Operator):
     def expire(self, end):
         self.declare(hours=1)
         self.await_start(end)
+
+    def await_wait(self, start):
+        until(lambda: self.problems() == [("retention", "waits")])
+        self.await_start(start)
 
     def member(self):
         return share.Member(self.broker.bootstrap, "q", "t")
@@ -116,17 +119,12 @@ def site(start_broker, tmp_path):
     return Site(tmp_path, start_broker(**SETTINGS))
 
 
-def test_a_queue_without_workers_is_warned_and_its_loss_is_kept(site):
+def test_the_loss_of_a_queue_that_is_not_declared_is_kept(site):
     pages = Pages(site.broker)
     site.put(10)
     with site.member() as member:
         jobs = member.take(6)
         member.acknowledge(jobs[:2] + jobs[3:5])
-    site.declare(hours=13)
-    assert site.problems() == []
-    site.declare(hours=12)
-    assert 'queue "q" has unfinished records in "t-0"' in site.doctor(1)
-    assert value(pages.metrics(), "problems", kind="retention") == 1
     site.expire(10)
     assert value(pages.metrics(), "problems", kind="lost_work") == 1
     assert 'that queue "q" has not finished' in site.broker.log()
@@ -150,76 +148,114 @@ def test_a_queue_without_workers_is_warned_and_its_loss_is_kept(site):
     site.doctor(0)
 
 
-def test_retention_does_not_cure_a_failing_pipeline_in_silence(site):
+def test_retention_waits_for_the_jobs_of_a_declared_queue(site):
+    site.declare(queue="q")
+    site.put(10)
+    with site.member() as member:
+        jobs = member.take(6)
+        member.acknowledge(jobs[:2] + jobs[3:])
+    site.declare(hours=1)
+    site.await_wait(0)
+    told = site.doctor(1)
+    assert 'waits for queue "q"' in told and "tidemark group delete q" in told
+    assert value(Pages(site.broker).metrics(), "problems",
+                 kind="retention") == 1
+    site.crash()
+    site.await_wait(0)
+    with site.member() as member:
+        jobs = member.take(5)
+        assert share.offsets(jobs) == [2, 6, 7, 8, 9]
+        member.acknowledge(jobs)
+    site.await_start(10)
+    assert site.problems() == [] and site.losses() == []
+
+
+@pytest.mark.parametrize("release", ["delete", "keep", "undeclare"])
+def test_a_wait_ends_without_the_workers(site, release):
+    site.declare(queue="q*", hours=1)
+    site.visit()
+    site.put(3)
+    site.await_wait(0)
+    if release == "delete":
+        site.run("group", "delete", "q", "--yes")
+    else:
+        site.declare(**{"hours": 100} if release == "keep" else {"queue": "*"})
+    site.await_start(0 if release == "keep" else 3)
+    until(lambda: ("retention", "waits") not in site.problems())
+
+
+def test_retention_waits_for_a_failing_pipeline(site):
+    site.declare(more="topics.out.config = { ['retention.ms'] = -1 }")
     site.put(3)
     site.declare(pipeline="processor = 'picky'")
     site.await_offset(PIPELINE, 3)
     site.put(4, text=b"bad")
-    site.declare(hours=12)
-    assert site.problems() == [("retention", "time")]
-    site.expire(7)
-    site.crash()
-    site.put(1, hours=0)
-    site.await_offset(PIPELINE, 8)
-    assert site.losses() == [(PIPELINE, 3, 7, "retention", 0)]
-    assert "tidemark cluster accept-loss t" in site.doctor(1)
-
-
-def test_a_pipeline_that_never_ran_loses_its_backlog(site):
-    site.put(3)
-    site.declare(pipeline="paused = true")
-    site.expire(3)
-    assert site.problems() == [("lost_work", "retention")]
+    site.declare(hours=1)
+    site.await_wait(0)
+    assert 'waits for pipeline "p"' in site.doctor(1)
     site.declare(pipeline="")
-    site.await_offset(PIPELINE, 3)
-    assert site.losses() == [(PIPELINE, 0, 3, "retention", 0)]
+    assert site.values("out", 4) == ["bad"] * 4
+    site.await_start(7)
+    assert site.losses() == []
 
 
-@pytest.mark.parametrize("queue", [
-    "router = { 'not-before', delay = '200h' }", "backoff = { '200h' }"])
-def test_a_job_that_is_due_after_its_record_expires(site, queue):
-    site.declare(queue=queue)
-    site.put(2)
+def test_retention_waits_for_a_pipeline_that_never_ran(site):
+    site.put(3)
+    site.declare(pipeline="paused = true", hours=1)
+    site.await_wait(0)
+    site.declare(pipeline="")
+    assert site.values("out", 3) == ["x"] * 3
+    site.await_start(3)
+    assert site.losses() == []
+
+
+def test_a_trickle_of_old_jobs_stays_in_few_segments(site):
+    site.declare(queue="q", hours=1)
+    site.visit()
+    site.put(1)
+    site.await_wait(0)
+    for _ in range(10):
+        site.put(1)
+        time.sleep(0.3)
+    assert len(list(pathlib.Path(site.broker.dir()).glob("log/t-0/*.log"))) < 4
     with site.member() as member:
-        if "backoff" in queue:
-            member.acknowledge(member.take(2), share.RELEASE)
-        until(lambda: not member.fetch()
-              and site.problems() == [("retention", "due")])
-        site.declare(hours=220)
-        assert site.problems() == []
-        site.expire(2)
-        site.await_offset("q", 2, member)
-    assert site.losses() == [("q", 0, 2, "retention", 0)]
+        member.acknowledge(member.take(11))
+    site.await_start(11)
 
 
-def test_one_late_job_is_found_among_many_that_are_in_time(site):
-    def put(count, hours, due_hours):
-        now = int(time.time() * 1000)
-        site.call(calls.append, "t", batch(
-            [b"%d" % (now + due_hours * HOUR_MS + i) for i in range(count)],
-            timestamp=now - hours * HOUR_MS))
-
-    site.declare(queue="router = 'due'", topic="['segment.ms'] = '1h'")
-    put(1, hours=50, due_hours=60)
-    time.sleep(1.1)  # a younger segment would also take the next batch
-    put(1500, hours=0, due_hours=70)
+def test_retention_waits_in_a_tiered_topic(start_broker, tmp_path):
+    site = Site(tmp_path, start_broker(
+        **SETTINGS | tiering.folder_store(tmp_path / "store")))
+    site.declare(queue="q", topic="['remote.storage.enable'] = true, "
+                                  "['local.retention.ms'] = 1")
+    site.visit()
+    site.put(5)
+    site.declare(hours=1)
+    site.await_wait(0)
+    site.put(5)
+    tiering.await_offloaded(pathlib.Path(site.broker.dir()), "t", 10)
     with site.member() as member:
-        until(lambda: not member.fetch()
-              and site.query("select delayed from queues") == [(1501,)])
-        assert site.problems() == [("retention", "due")]
+        member.acknowledge(member.take(10))
+    site.await_start(10)
+    assert site.losses() == []
 
 
-def test_retention_by_size_is_announced_too(site):
-    site.declare(topic="['segment.bytes'] = 1048576, "
-                       "['retention.bytes'] = 2000000")
+def test_retention_by_size_is_announced_and_does_not_wait(site):
+    site.declare(queue="q", topic="['segment.bytes'] = 1048576, "
+                                  "['retention.bytes'] = 2000000")
     site.visit()
     for _ in range(4):
         assert site.problems() == []
         site.put(1, text=b"x" * 600_000)
     assert site.problems() == [("retention", "size")]
+    site.declare(hours=1)
+    until(lambda: ("retention", "waits") in site.problems())
     site.put(1, text=b"x" * 600_000)
     site.await_start(1)
-    assert site.losses() == [("q", 0, 1, "retention", 0)]
+    site.run("topic", "trim", "t", "--before", "3", "--yes")
+    site.await_start(3)
+    assert site.losses() == [("q", 0, 1, "retention", 0),
+                             ("q", 1, 3, "trim", 1)]
 
 
 def test_markers_and_aborted_records_are_not_work(site):
@@ -263,7 +299,7 @@ def test_records_that_a_pipeline_has_fetched_are_not_lost(site):
     site.put(20_000, text=b"slow")
     until(lambda: "it has begun" in site.broker.log())
     os.kill(pid, signal.SIGSTOP)
-    site.expire(20_000)
+    site.call(calls.delete_records, "t", 20_000)
     assert site.losses()
     os.kill(pid, signal.SIGCONT)
     site.await_offset(PIPELINE, 20_000)
@@ -279,9 +315,11 @@ def test_a_reader_of_a_view_loses_no_records_that_it_has_passed(site):
     site.declare(pipeline="from = 'v', paused = true")
     site.status(state="paused", pid=None)
     site.put(1)
-    site.expire(4)
+    site.declare(hours=1)
+    site.await_wait(0)
+    site.call(calls.delete_records, "t", 4)
     site.accept("v")
-    assert site.losses() == [(PIPELINE, 3, 4, "retention", 1)]
+    assert site.losses() == [(PIPELINE, 3, 4, "client", 1)]
 
 
 def test_trims_and_resets_are_accepted_already(site):
