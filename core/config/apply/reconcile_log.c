@@ -149,9 +149,16 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
 {
     struct arena arena = {0};
 
-    if (item->kind != PLAN_CREATE && (!plan_item_has_definition(item) ||
-                                      !str_is_null(item->definition_now))) {
+    if (item->needs != NULL ||
+        (item->kind != PLAN_CREATE && (!plan_item_has_definition(item) ||
+                                       !str_is_null(item->definition_now)))) {
         plan_tell(item, &arena, reconcile_log_line, lines);
+        if (item->reveals.len > 0 && *lines <= RECONCILE_WARNINGS_MAX) {
+            trace(TRACE_WARN,
+                  "%s \"%s\": %s; that needs `tidemark apply --allow-reveal`",
+                  resource_noun(item->resource), item->name.ptr,
+                  value_escape(&arena, item->reveals).ptr);
+        }
         arena_reset(&arena);
     } else if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
         trace(TRACE_WARN,

@@ -7,7 +7,6 @@
  *  3. plan_guard() holds back what needs a flag. */
 #include "config/plan/plan_core.h"
 
-#include "base/array.h"
 #include "config/plan/plan_private.h"
 #include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
@@ -15,55 +14,6 @@
 #include <inttypes.h>
 
 enum { PLAN_DAY_MS = 24 * 60 * 60 * 1000 };
-
-struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
-                           enum resource resource, const char *part)
-{
-    struct plan_item *item;
-
-    item = ARRAY_PUSH(work->arena, work->items, work->count, work->capacity);
-    *item = (struct plan_item){.kind = kind,
-                               .resource = resource,
-                               .name = STR_LIT(""),
-                               .part = part,
-                               .bytes = -1,
-                               .why = STR_LIT("")};
-    return item;
-}
-
-struct plan_item *plan_add_topic(struct plan_work *work, enum plan_kind kind,
-                                 const struct settings_topic *wanted,
-                                 const struct topic *topic, const char *part)
-{
-    struct plan_item *item = plan_add(work, kind, RESOURCE_TOPIC, part);
-
-    if (wanted != NULL) {
-        item->topic.wanted = wanted;
-        item->name = str_of(wanted->name);
-        item->file = wanted->file;
-        item->line = wanted->line;
-    }
-    if (topic != NULL) {
-        item->name = topic->name;
-        item->topic_id = topic->id;
-    }
-    return item;
-}
-
-void plan_warn(struct arena *arena, struct plan_item *item, struct str text)
-{
-    *ARRAY_PUSH_LEAN(arena, item->warnings, item->warnings_count) = text;
-}
-
-void plan_item_refuse(struct plan_item *item, struct str why)
-{
-    item->kind = PLAN_ERROR;
-    item->configs = NULL;
-    item->configs_count = 0;
-    item->defaults.reached_count = 0;
-    item->topic.to = 0;
-    item->why = why;
-}
 
 /* Counts partitions that would be added; false, with an item that says so:
  * there would be too many. */

@@ -598,8 +598,7 @@ static void usage_try(struct usage *usage, struct plan_item *items,
     struct policy_plan policy =
         plan_policy_compare(usage->look, false, &usage->arena);
     struct policy_loss rights = policy_loss_open(state->auth, &policy);
-    struct exposure_side after = {dataflow_of(state, items, count),
-                                  rights.after};
+    struct exposure_side after = {.auth = rights.after};
 
     for (size_t i = 0; i < count; i++) {
         struct plan_item *item = &items[i];
@@ -630,7 +629,6 @@ static void usage_try(struct usage *usage, struct plan_item *items,
                 usage->look, &caller, used, usage->trials, item, arena);
         }
     }
-    dataflow_fini(&after.flow);
     policy_loss_close(&rights);
 }
 

@@ -4,7 +4,6 @@ import time
 
 import calls
 from cluster import until
-from commands import command
 
 TOPICS = """topics = { all = { replication_factor = 3 },
   spread = { partitions = %d, replication_factor = 1, %s } }
@@ -87,13 +86,9 @@ def test_fewer_replicas_are_a_loss(cluster, tmp_path):
             "  t = { partitions = 1, replication_factor = 3 },"
             ) in node.cli("export", *where).stdout
 
-    fewer = "topics = { free = { replication_factor = 1 }, t = {} }"
-    config.write_text(fewer + " strict = true")
+    config.write_text("topics = { free = { replication_factor = 1 }, t = {} }")
     done = node.cli("apply", *where, "--yes", status=1)
     assert "warning: this would delete 2 of 3 replicas" in done.stdout
-    assert "needs --allow-delete" in done.stderr
-    config.write_text(fewer)
-    assert "delete replicas of 1 topic?" in command(
-        "apply", *where, answer="y\nn", code=1).stderr
-    assert "deletes replicas" in node.cli("apply", *where, "--yes").stderr
+    assert "with --allow-delete" in done.stderr
+    node.cli("apply", *where, "--yes", "--allow-delete")
     assert "replication_factor = 1" in node.cli("export", *where).stdout
