@@ -385,7 +385,7 @@ static int32_t load_flags(const struct plugin_manifest *manifest)
     }
     /* With on = "fetch", redact only refuses what it could not mask later. */
     if (flags == (ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH) &&
-        str_eq(manifest->name, STR_LIT("redact"))) {
+        traits_of_name(manifest->name).hides) {
         return ATTACHMENT_CHECKS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH;
     }
     return flags;
