@@ -8,9 +8,13 @@
 --
 -- The field is hashed as text, as Kafka's Java client hashes a key. So a value
 -- has the same partition in all three formats. Records without the field stay.
+-- A tombstone has no field, and would not reach the records of its key, so it
+-- is rejected.
 local place = tm.hash.kafka
 local EXACT = { big = "string" }
 local SEVERAL = '"%s" has several values: name one of its fields or items'
+local TOMBSTONE = 'a tombstone has no "%s", so it would not reach the records \z
+  of its key: send a value that has this field and marks the deletion'
 local path
 local read ---@type fun(record: tidemark.Record): any, string?
 
@@ -109,7 +113,7 @@ local plugin = {
   api = 1,
   kind = "partitioner",
   name = "by-field",
-  version = "1.0.0",
+  version = "2.0.0",
   doc = "Places records by a field of their JSON, Protobuf or Avro value",
   deterministic = "record",
   options = {
@@ -142,7 +146,10 @@ local plugin = {
       read = function(record) return record:json(path, EXACT) end
     end
   end,
-  partition = function(_, all, _, record)
+  partition = function(key, all, _, record)
+    if key and record.value_size < 0 then
+      return tm.reject(TOMBSTONE:format(path))
+    end
     local value, why = read(record)
     if value == nil or value == tm.NULL then return nil, why end
     if type(value) == "table" then return nil, SEVERAL:format(path) end

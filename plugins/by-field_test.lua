@@ -103,3 +103,10 @@ for _, case in ipairs {
 } do
   t.fails(case[1], function() home(case[2], case[3]) end, case[1])
 end
+
+t.test("a tombstone is rejected", function()
+  local verdict, reason =
+    t.plugin { field = "city" }:partition(t.record { key = "k" }, 12)
+  t.eq(verdict, "reject")
+  t.ok(reason:find('a tombstone has no "city"'))
+end)

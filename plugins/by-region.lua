@@ -5,8 +5,15 @@
 --
 -- All records of a key and region share a partition. Records without a key go to
 -- one partition for each batch, so that a batch is split as little as possible.
+-- A tombstone has no region, and would not reach the records of its key, so it
+-- is rejected.
 local place = tm.hash.kafka
+local TOMBSTONE = 'a tombstone has no "%s", so it would not reach the records \z
+  of its key: send a value that has this field and marks the deletion'
+local NO_PLACE = 'the record\'s "%s" is not in regions, and all partitions \z
+  belong to a region: list its region, add a partition, or set other'
 local options
+local unlisted, unlisted_of = {}, 0 -- the partitions of no region, of so many
 
 -- Other notations for paths. They would match nothing, so no record would move.
 local MISTAKES = {
@@ -30,11 +37,29 @@ local function check_path(path)
   return (path:gsub("\\(.)", "%1"))
 end
 
+-- The partitions for records without a listed region.
+---@param partitions integer
+---@return integer[]
+local function list_others(partitions)
+  if #options.other > 0 then return options.other end
+  if unlisted_of ~= partitions then
+    local listed, list = {}, {}
+    for _, homes in pairs(options.regions) do
+      for _, home in ipairs(homes) do listed[home] = true end
+    end
+    for partition = 0, partitions - 1 do
+      if not listed[partition] then list[#list + 1] = partition end
+    end
+    unlisted, unlisted_of = list, partitions
+  end
+  return unlisted
+end
+
 local plugin = {
   api = 1,
   kind = "partitioner",
   name = "by-region",
-  version = "1.1.1",
+  version = "2.0.0",
   doc = "Gives each region partitions of its own",
   deterministic = "record",
   options = {
@@ -43,16 +68,21 @@ local plugin = {
     regions = { type = "map<string,partition[]>", required = true,
       doc = "The partitions of each region" },
     other = { type = "partition[]", default = {},
-      doc = "Partitions for all other records; without any they stay" },
+      doc = "Partitions for all other records; by default, those of no region" },
   },
   init = function(given)
     options = given
     options.field = check_path(given.field)
   end,
-  partition = function(key, _, _, record, ctx)
-    local region = record:json(options.field)
-    local homes = options.regions[region or ""] or options.other
-    if #homes == 0 then return nil end
+  partition = function(key, all, _, record, ctx)
+    if key and record.value_size < 0 then
+      return tm.reject(TOMBSTONE:format(options.field))
+    end
+    local region, why = record:json(options.field)
+    if why then return nil, why end
+    local homes = options.regions[region or ""]
+    if not homes or #homes == 0 then homes = list_others(#all) end
+    if #homes == 0 then return tm.reject(NO_PLACE:format(options.field)) end
     if key then return homes[place(key, #homes) + 1] end
     local home = ctx.batch[homes]
     if not home then

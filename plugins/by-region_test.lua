@@ -18,13 +18,24 @@ t.test("batches without keys and timestamps spread", function()
 end)
 t.test("other records go elsewhere", function()
   t.eq(p:partition(t.record { key = "k", json = { region = "ap" } }, 12), 5)
-  t.eq(p:partition(t.record { key = "k", value = "no JSON" }, 12), 5)
+  t.eq(p:partition(t.record { key = "k", value = "{}" }, 12), 5)
   t.eq(p:partition(t.record { key = "k", json = { region = 7 } }, 12), 5)
 end)
-t.test("or stay", function()
-  local q = t.plugin { regions = { eu = { 0 } } }
-  t.eq(q:partition(t.record { key = "k", value = "{" }, 12), nil)
+t.test("by default to the partitions of no region, if there are any", function()
+  local q = t.plugin { regions = { eu = { 0, 1 }, us = { 3 } } }
+  for i = 1, 50 do
+    local record = t.record { key = "k" .. i, json = { region = "cn" } }
+    t.one_of(q:partition(record, 5), { 2, 4 })
+  end
+  q = t.plugin { regions = { eu = { 0, 1 } } }
+  t.eq(q:partition(t.record { json = { region = "cn" } }, 2), "reject")
 end)
+t.test("a tombstone is rejected", function()
+  t.eq(p:partition(t.record { key = "k" }, 12), "reject")
+end)
+t.fails("a value that is not JSON has no region", function()
+  p:partition(t.record { key = "k", value = '{"n":NaN,"region":"eu"}' }, 12)
+end, "JSON")
 t.fails("regions must be given", function() t.plugin {} end, "regions")
 t.fails("typing errors are named", function()
   t.plugin { regoins = {} }

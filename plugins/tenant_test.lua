@@ -14,8 +14,7 @@ t.test("a pinned tenant has its own", function()
 end)
 
 t.test("exclusive moves only others' records in pinned partitions", function()
-  local own = t.plugin { spread = 2, pinned = { acme = { 7 } },
-    exclusive = true }
+  local own = t.plugin { spread = 2, pinned = { acme = { 7 } } }
   local moved = 0
   for i = 1, 300 do
     local record = t.record { key = "k" .. i,
@@ -26,4 +25,15 @@ t.test("exclusive moves only others' records in pinned partitions", function()
     if after ~= before then moved = moved + 1 end
   end
   t.eq(moved > 0, true)
+end)
+t.test("other tenants are rejected if all partitions are pinned", function()
+  local all = t.plugin { pinned = { acme = { 0, 1 } } }
+  t.eq(all:partition(t.record { headers = { tenant = "blue" } }, 2), "reject")
+end)
+t.test("a tombstone needs a header or a login that names its tenant", function()
+  local anonymous = { principal = "User:ANONYMOUS" }
+  t.eq(p:partition(t.record { key = "k" }, 12, anonymous), "reject")
+  t.eq(p:partition(t.record { key = "k", headers = { tenant = "acme" } }, 12,
+    anonymous), 7)
+  t.ok(p:partition(t.record { key = "k" }, 12, { principal = "User:a" }) >= 0)
 end)
