@@ -5,6 +5,7 @@
 -- Members whose client id matches share these partitions of each topic, and the
 -- other members share the rest. If one side has no member for a topic, the
 -- other side reads all of it.
+local joined = require "lib.joined"
 local match
 local chosen = {}
 
@@ -13,7 +14,7 @@ return {
   api = 1,
   kind = "assignor",
   name = "canary",
-  version = "1.0.0",
+  version = "1.1.0",
   doc = "Gives chosen partitions to canary members, and the rest to others",
   options = {
     match = { type = "pattern", default = "%-canary$",
@@ -25,7 +26,7 @@ return {
     match = options.match
     for _, id in ipairs(options.partitions) do chosen[id] = true end
   end,
-  assign = function(group, topics)
+  assign = joined.keep(function(group, topics)
     local sides, plan = { canary = {}, rest = {} }, {}
     for _, member in ipairs(group.members) do
       local side = member.client_id:find(match) and "canary" or "rest"
@@ -42,5 +43,5 @@ return {
       for id, share in pairs(shares) do plan[id] = share end
     end
     return tm.assign.repair(plan, group, topics)
-  end,
+  end),
 }

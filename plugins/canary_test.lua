@@ -15,3 +15,14 @@ t.test("others read a topic to which no canary subscribes", function()
   local group = { members = { "a", { id = "c-canary", topics = { "x" } } } }
   t.eq(p:assign(group, { x = 2, y = 2 }).a, { x = { 0 }, y = { 0, 1 } })
 end)
+t.test("members that ask for range get equal numbers of joined topics", function()
+  local plan = p:assign({ wants_range = true, members = {
+    { id = "a", rack = "x" }, { id = "b", rack = "y" }, "c-canary" } }, {
+    left = { partitions = { { lag = 900, racks = { "x" } }, {}, {}, {}, {} } },
+    right = { partitions = { { racks = { "y" } }, { lag = 70 }, {}, {}, {} } },
+    other = 2 })
+  for _, share in pairs(plan) do
+    t.ok(share.left)
+    t.eq(share.left, share.right)
+  end
+end)

@@ -4,12 +4,14 @@
 --
 -- The work of a partition is its lag, plus the records that will arrive within
 -- the horizon at the current rate. A very busy partition gets its own member.
+local joined = require "lib.joined"
 local options
 
----@param p tidemark.PartitionInfo
+---@param p tidemark.PartitionInfo|{ joined: integer? }
 ---@return number
 local function work(p)
-  return options.base + (p.lag or 0) + (p.rate or 0) * options.horizon / 1000
+  return options.base * (p.joined or 1) + (p.lag or 0)
+    + (p.rate or 0) * options.horizon / 1000
 end
 
 ---@type tidemark.Assignor
@@ -17,7 +19,7 @@ return {
   api = 1,
   kind = "assignor",
   name = "lag-aware",
-  version = "1.0.0",
+  version = "1.1.0",
   doc = "Balances lag and incoming records among the members",
   options = {
     stickiness = { type = "number", default = 0.2, min = 0, max = 10,
@@ -28,7 +30,7 @@ return {
       doc = "Records added to each partition, so a small lag moves nothing" },
   },
   init = function(given) options = given end,
-  assign = function(group, topics)
+  assign = joined.keep(function(group, topics)
     return tm.assign.balance(group, topics, work, options.stickiness)
-  end,
+  end),
 }

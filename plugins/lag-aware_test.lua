@@ -29,3 +29,14 @@ t.test("a new member gets its share, whatever the stickiness", function()
   t.eq(t.plugin { stickiness = 1 }:assign(group, { orders = 6 }).c,
     { orders = { 2, 5 } })
 end)
+t.test("members that ask for range get equal numbers of joined topics", function()
+  local plan = p:assign({ wants_range = true, members = {
+    { id = "a", rack = "x" }, { id = "b", rack = "y" }, "c-canary" } }, {
+    left = { partitions = { { lag = 900, racks = { "x" } }, {}, {}, {}, {} } },
+    right = { partitions = { { racks = { "y" } }, { lag = 70 }, {}, {}, {} } },
+    other = 2 })
+  for _, share in pairs(plan) do
+    t.ok(share.left)
+    t.eq(share.left, share.right)
+  end
+end)

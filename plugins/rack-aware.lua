@@ -4,6 +4,7 @@
 --
 -- Brokers set node.rack, and consumers set client.rack. A rack gets no more
 -- than its members' share; the other partitions go to the least loaded members.
+local joined = require "lib.joined"
 
 ---@param group tidemark.Group
 ---@return table<string, tidemark.Member[]>
@@ -23,9 +24,9 @@ return {
   api = 1,
   kind = "assignor",
   name = "rack-aware",
-  version = "1.0.0",
+  version = "1.1.0",
   doc = "Gives members the partitions that are led in their rack",
-  assign = function(group, topics)
+  assign = joined.keep(function(group, topics)
     local racks, room, plan = members_by_rack(group), {}, {}
     local total = #tm.assign.each(group, topics)
     for rack, members in pairs(racks) do
@@ -43,5 +44,5 @@ return {
       for id, share in pairs(shares) do plan[id] = share end
     end
     return tm.assign.repair(plan, group, topics)
-  end,
+  end),
 }

@@ -26,3 +26,14 @@ t.test("without racks, members get equal shares", function()
   t.eq(p:assign({ members = { "a", "b" } }, { orders = 4 }),
     { a = { orders = { 0, 2 } }, b = { orders = { 1, 3 } } })
 end)
+t.test("members that ask for range get equal numbers of joined topics", function()
+  local plan = p:assign({ wants_range = true, members = {
+    { id = "a", rack = "x" }, { id = "b", rack = "y" }, "c-canary" } }, {
+    left = { partitions = { { lag = 900, racks = { "x" } }, {}, {}, {}, {} } },
+    right = { partitions = { { racks = { "y" } }, { lag = 70 }, {}, {}, {} } },
+    other = 2 })
+  for _, share in pairs(plan) do
+    t.ok(share.left)
+    t.eq(share.left, share.right)
+  end
+end)

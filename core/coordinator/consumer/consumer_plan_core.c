@@ -125,6 +125,7 @@ struct consumer_plan *consumer_plan_open(struct consumer_group *group,
     plan->seating = (struct seating){
         .group_id = arena_str(&plan->arena, group->id),
         .is_consumer = true,
+        .wants_range = consumer_planning_vote(group) == CONSUMER_RANGE,
         .generation = group->epoch,
         .reason = consumer_plan_name_reason(group->reason),
         .members = arena_array(&plan->arena, group->members_count,

@@ -31,15 +31,20 @@ consumer_planning_plugin(const struct consumer_group *group)
     return group->context->find_plugin(group->context, group->id);
 }
 
-static enum consumer_assignor
-consumer_planning_choose(const struct consumer_group *group)
+enum consumer_assignor
+consumer_planning_vote(const struct consumer_group *group)
 {
-    if (!str_is_null(consumer_planning_plugin(group).name)) {
-        return CONSUMER_PLUGIN;
-    }
     return group->votes[CONSUMER_RANGE] > group->votes[CONSUMER_UNIFORM]
                ? CONSUMER_RANGE
                : CONSUMER_UNIFORM;
+}
+
+static enum consumer_assignor
+consumer_planning_choose(const struct consumer_group *group)
+{
+    return str_is_null(consumer_planning_plugin(group).name)
+               ? consumer_planning_vote(group)
+               : CONSUMER_PLUGIN;
 }
 
 struct str consumer_planning_name(const struct consumer_group *group)
@@ -110,7 +115,7 @@ void consumer_planning_start(struct consumer_group *group, int64_t now_ms,
                                     consumer_planning_find_obstacle(group));
     }
     if (planning->falls_back) {
-        assignor = CONSUMER_UNIFORM;
+        assignor = consumer_planning_vote(group);
     } else if (assignor == CONSUMER_PLUGIN) {
         heap_put(&group->timers, &planning->timer.node,
                  now_ms + group->context->limits.plan_wait_ms);

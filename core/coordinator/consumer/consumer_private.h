@@ -210,6 +210,9 @@ void consumer_changes_release(struct consumer_tokens *tokens, enum err err,
 /* consumer_planning_core.c */
 /* CONSUMER_PLUGIN: the name is not that of a built-in assignor. */
 enum consumer_assignor consumer_planning_parse(struct str name);
+/* The built-in assignor that the members ask for. */
+enum consumer_assignor
+consumer_planning_vote(const struct consumer_group *group);
 /* The name of the assignor that the group should use. */
 struct str consumer_planning_name(const struct consumer_group *group);
 /* Changes with that assignor, also with the version of a plugin. */

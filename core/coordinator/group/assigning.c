@@ -258,9 +258,12 @@ void assigning_run_plan(struct hosted *hosted, struct consumer_plan *plan)
     }
     must(assigning->built_in == NULL);
     assigning_set_note(
-        hosted, fallback == NULL
-                    ? NULL
-                    : mem_printf("uniform planned instead: %s", fallback));
+        hosted,
+        fallback == NULL
+            ? NULL
+            : mem_printf("%s planned instead: %s",
+                         plan->assignor == CONSUMER_RANGE ? "range" : "uniform",
+                         fallback));
     assigning->built_in = planner_run(hosted, plan, NULL, assigning_planned);
 }
 

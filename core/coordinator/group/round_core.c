@@ -94,6 +94,7 @@ void round_begin(struct round *round, const struct group *group,
     round->members =
         arena_array(arena, group->members_count, sizeof(*round->members));
     seating->group_id = arena_str(arena, group->id);
+    seating->wants_range = str_eq(group->protocol, STR_LIT("range"));
     seating->generation = group->generation;
     seating->reason = round_name_reason(group->reason);
     seating->members =
@@ -119,6 +120,7 @@ void round_begin_described(
 
     round->members = arena_array(&round->arena, count, sizeof(*round->members));
     seating->group_id = group->group_id;
+    seating->wants_range = str_eq(group->protocol_data, STR_LIT("range"));
     seating->generation = 1;
     seating->reason = round_name_reason(GROUP_REASON_ASSIGNOR_CHANGED);
     seating->members =

@@ -52,6 +52,7 @@ struct seating_partition {
 struct seating {
     struct str group_id;
     bool is_consumer; /* a group of KIP-848, not a classic one */
+    bool wants_range; /* its members have chosen that strategy */
     int32_t generation;
     const char *reason;             /* "join" */
     struct seating_member *members; /* sorted by id */

@@ -101,12 +101,14 @@ static void seating_push_group(lua_State *lua, const struct seating *seating,
 {
     int shares = seating_push_shares(lua, seating, names, false);
 
-    lua_createtable(lua, 0, 5);
+    lua_createtable(lua, 0, 6);
     seating_set_text(lua, "id", seating->group_id);
     seating_set_text(lua, "protocol",
                      str_of(seating->is_consumer ? "consumer" : "classic"));
     seating_set_text(lua, "reason", str_of(seating->reason));
     seating_set_known(lua, "epoch", seating->generation);
+    lua_pushboolean(lua, seating->wants_range);
+    lua_setfield(lua, -2, "wants_range");
     lua_createtable(lua, seating->members_count, 0);
     for (int32_t m = 0; m < seating->members_count; m++) {
         seating_push_member(lua, seating, &seating->members[m], names);

@@ -316,6 +316,9 @@ void seating_read(lua_State *lua, const struct seating_source *source,
         out->group_id = seating_read_text(&r, "id", STR_LIT("test"));
         out->reason = seating_read_text(&r, "reason", STR_LIT("join")).ptr;
         out->generation = (int32_t)seating_read_integer(lua, "epoch", 1);
+        (void)seating_read_field(lua, -1, "wants_range", LUA_TBOOLEAN);
+        out->wants_range = lua_toboolean(lua, -1);
+        lua_pop(lua, 1);
     }
     if (!seating_read_field(lua, -1, "members", LUA_TTABLE)) {
         luaL_error(lua, "the group has no list \"members\"");
