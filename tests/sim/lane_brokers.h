@@ -34,6 +34,9 @@ static void home_append(int home, struct sending *sending)
                     ? (base + header->last_offset_delta) / BATCH_RECORDS
                     : log->end;
     if (!is_duplicate) {
+        /* The new leader may have asked for this part, and missed it. */
+        sending->entry.batch->may_be_unknown |=
+            !is_heard(&to) || to.leader->is_deposed;
         sending->entry.at_ms = w.now_ms;
         log_put(home, sending->entry);
     }
@@ -60,6 +63,7 @@ static void excuse_unasked(int64_t lane_id)
 
             if (batch->numbers.id == lane_id_client(lane_id)) {
                 batch->may_be_lost |= k >= stream->open;
+                batch->may_be_unknown |= k >= stream->open;
                 batch->is_unasked = true;
             }
         }
@@ -278,6 +282,14 @@ static void leader_drop_messages(struct leader *leader)
     }
 }
 
+/* A new leader knows only the batches of the client's last epoch. */
+static void excuse_earlier_epochs(struct stream *stream)
+{
+    for (int i = stream->open; i < stream->first_new; i++) {
+        stream->batches[i].may_be_unknown = true;
+    }
+}
+
 /* The old leader works on until it resigns. */
 static void elect(int partition)
 {
@@ -298,6 +310,7 @@ static void elect(int partition)
     }
     for (int i = partition; i < STREAMS; i += LANES) {
         w.streams[i].is_disturbed = true;
+        excuse_earlier_epochs(&w.streams[i]);
     }
     journal_elect(partition, takes_stale);
     home_elect(partition, takes_stale);

@@ -16,7 +16,9 @@ static int copies_of(const struct place *place)
 
 static bool must_be_single(const struct batch *batch)
 {
-    return batch->numbers.id >= 0 && !batch->may_double && !w.has_lost;
+    return batch->numbers.id >= 0 && !w.has_lost &&
+           !(batch->may_double &&
+             (batch->is_asked_twice || batch->may_be_unknown));
 }
 
 /* Remembers the home that the plugin gave each record. */
@@ -84,13 +86,25 @@ static void check_copies(const struct batch *batch)
     }
 }
 
-static void check_asked(const struct batch *batch)
+/* Only a wholly stored batch may be new to the lane in another epoch. */
+static void check_asked(struct batch *batch, struct numbers numbers)
 {
-    for (int32_t i = 0; i < batch->count && must_be_single(batch); i++) {
-        if (copies_of(&batch->places[i]) > 0) {
-            wrong("the plugin is asked about %s, which is stored",
-                  text_of(batch));
-        }
+    bool is_single = must_be_single(batch);
+    bool has_copies = false;
+
+    for (int32_t i = 0; i < batch->count; i++) {
+        has_copies |= copies_of(&batch->places[i]) > 0;
+    }
+    batch->is_asked_twice |= batch->asked.id != 0 &&
+                             !is_same_epoch(batch->asked, numbers) &&
+                             has_copies;
+    batch->asked = numbers;
+    if (has_copies && must_be_single(batch)) {
+        wrong("the plugin is asked about %s, which is stored", text_of(batch));
+    }
+    if (has_copies && is_single && !is_stored(batch)) {
+        wrong("the plugin is asked about %s, which is half stored",
+              text_of(batch));
     }
 }
 

@@ -17,6 +17,18 @@ static void refuse(struct request *request, enum err err)
     answer(request, err);
 }
 
+static void note_epoch(const struct request *request)
+{
+    struct stream *stream = request->batch->stream;
+    struct numbers numbers = numbers_of(request);
+
+    if (numbers.id != stream->first_read.id ||
+        numbers.epoch > stream->first_read.epoch) {
+        stream->first_new = stream->first_read.id == 0 ? 0 : stream->made;
+        stream->first_read = numbers;
+    }
+}
+
 /* The request waits while the lane has not begun.
  *
  * A broker cannot tell that a request is late. This one can, because a lane
@@ -52,6 +64,7 @@ static void broker_take(int broker, struct request *request)
         request->lane.follows_refusal = w.steps < leader->wary_step;
         request->batch->stream->is_disturbed |=
             request->is_late || leader->is_deposed;
+        note_epoch(request);
         list_push(&leader->requests, &request->node);
         lane_arrive(leader->lane, &request->lane, w.now_ms, &effects);
         carry_out(leader, &effects);
@@ -264,6 +277,9 @@ static void client_send(struct stream *stream)
                               .may_retry_late = family == &families[JAVA],
                               .crc = (uint32_t)batch->first,
                               .bytes = 100};
+    if (w.bug != BUG_RESEND) {
+        request->lane.records_crc = (uint32_t)batch->first + 1;
+    }
     for (struct batch *it = &stream->batches[stream->open]; it < batch; it++) {
         it->is_overtaken |= it->broker != stream->broker;
     }

@@ -132,6 +132,8 @@ static void log_elect(int home, bool takes_stale)
         say("log %d gets %d stale entries back", home, log->stale.count);
         log_cut(home, log->stale.from);
         for (int i = 0; i < log->stale.count; i++) {
+            /* A probe in between has not found it. */
+            log->stale_entries[i].batch->may_be_unknown = true;
             log_put(home, log->stale_entries[i]);
         }
         log->stale.count = 0;

@@ -46,6 +46,7 @@ enum bug {
     BUG_ERRORS,
     BUG_FRESH,
     BUG_TAIL,
+    BUG_RESEND,
     BUG_COUNT,
 };
 
@@ -101,7 +102,10 @@ struct batch {
     bool is_refused;                        /* the client reported that */
     bool is_overtaken;  /* a later batch went to another broker */
     bool may_come_late; /* on a closed connection */
-    bool may_double;
+    bool may_double;    /* if the plugin is asked about it in two epochs */
+    bool is_asked_twice;
+    bool may_be_unknown;  /* to its lane, when it comes in a new epoch */
+    struct numbers asked; /* when the plugin was last asked; id 0: never */
     bool may_be_lost;
     bool is_unasked; /* an old broker could not answer a probe of its client */
 };
@@ -121,6 +125,9 @@ struct stream {
 
     /* Since its last success, it had a late request or its lane an election. */
     bool is_disturbed;
+
+    struct numbers first_read; /* by a lane, of the newest epoch */
+    int first_new;             /* the first batch that was made after that */
 
     /* Each family uses some of these. */
     bool must_drain;

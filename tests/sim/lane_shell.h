@@ -82,8 +82,9 @@ static void effect_cut(struct request *request,
 {
     struct str memo = memo_of(request);
 
-    if (!w.has_lost && (effect->value.len != memo.len ||
-                        (memo.len > 0 && !str_eq(effect->value, memo)))) {
+    if (!w.has_lost && effect->parts_count > 0 &&
+        (effect->value.len != memo.len ||
+         (memo.len > 0 && !str_eq(effect->value, memo)))) {
         wrong("%s is cut without its memo", text_of(request->batch));
     }
     must(effect->parts_count <= HOMES);
@@ -258,7 +259,7 @@ static void perform(struct leader *leader, const struct lane_effect *effect)
     switch (effect->kind) {
     case LANE_ASK:
         if (!leader->is_deposed) {
-            check_asked(request->batch);
+            check_asked(request->batch, numbers_of(request));
         }
         report(leader, QUEUE_PLUGIN, decided);
         break;

@@ -26,7 +26,8 @@
  *     and a late request may end its producer;
  *   - after the loss of committed entries, only hangs and crashes count;
  *   - later batches may be doubled behind a retry that can never be cut;
- *   - librdkafka and Java double some batches in a new epoch, as with Kafka;
+ *   - librdkafka and Java double some wholly stored batches in a new epoch, as
+ *     with Kafka, and half-stored ones if the leader changes meanwhile;
  *   - aiokafka and kafkajs may fail the batches behind a rejected one.
  *
  * Each planted bug breaks one rule, mostly by lying to the lane. A run that
@@ -41,7 +42,8 @@
  *   presume  a new leader does not ask the homes, and presumes the best
  *   errors   a final error may follow a retriable one
  *   fresh    a fresh copy does not get the leader's producer state
- *   tail     a lane begins while a follower has a stale tail */
+ *   tail     a lane begins while a follower has a stale tail
+ *   resend   a half-stored batch is not recognized in a new epoch */
 #include "sim/lane_clients.h"
 
 enum {
@@ -53,7 +55,7 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_NONE] = "",       [BUG_RECEIPT] = "receipt", [BUG_JOURNAL] = "journal",
     [BUG_OWN] = "own",     [BUG_WHOLE] = "whole",     [BUG_ORDER] = "order",
     [BUG_PROBE] = "probe", [BUG_PRESUME] = "presume", [BUG_ERRORS] = "errors",
-    [BUG_FRESH] = "fresh", [BUG_TAIL] = "tail",
+    [BUG_FRESH] = "fresh", [BUG_TAIL] = "tail",       [BUG_RESEND] = "resend",
 };
 
 static struct leader *any_leader(int index)

@@ -1,7 +1,30 @@
 /* job.c - the batch of one client on its way through a lane. */
 #include "plugin/route/job.h"
 
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
+
+enum { JOB_CHECKSUM_LEVEL = 12 }; /* from it on, all receipts have one */
+
+/* The records hold only the differences to the first timestamp. Equal records
+ * of another time are not a batch that comes again. */
+static uint32_t job_checksum(const struct route_append *asker)
+{
+    const struct batch_header *header = &asker->source.header;
+    uint8_t time[sizeof(header->base_timestamp)];
+
+    if (asker->admission.serial != 0) {
+        return batch_records_crc(asker->source.batch, (size_t)header->bytes);
+    }
+    if (header->producer_id < 0 ||
+        route_image(asker->route)->feature_level < JOB_CHECKSUM_LEVEL) {
+        return 0;
+    }
+    bytes_put_u64(time, (uint64_t)header->base_timestamp);
+    return crc32c(batch_records_crc(asker->source.batch, (size_t)header->bytes),
+                  time, sizeof(time));
+}
 
 struct job *job_new(struct lane_host *host, struct route_append *asker,
                     const struct topic *topic, const struct topic *dead_letters,
@@ -37,9 +60,7 @@ struct job *job_new(struct lane_host *host, struct route_append *asker,
         .count = header->record_count,
         .bytes = (uint32_t)header->bytes,
         .crc = asker->source.payload_header.crc,
-        .records_crc = asker->admission.serial == 0
-                           ? 0
-                           : batch_records_crc(job->batch, job->batch_bytes),
+        .records_crc = job_checksum(asker),
         /* Newer clients know what to do after a rejection (KIP-467). */
         .may_skip = asker->rules.produce_version < REFUSAL_PRODUCE_VERSION,
         .begins_at_zero =

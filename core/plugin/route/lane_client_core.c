@@ -20,6 +20,7 @@ struct lane_client *lane_client_add(struct lane *lane, int64_t id)
     client->part_epoch = lane->first_epoch;
     list_init(&client->arriving);
     list_init(&client->batches);
+    list_init(&client->resends);
     list_push(&lane->idle, &client->idle);
     list_push(&lane->noted, &client->note);
     must(map_put(&lane->clients, str_sub(&id, sizeof(id)), client) == NULL);
@@ -63,6 +64,7 @@ void lane_client_forget(struct lane *lane, struct lane_client *client)
     {
         lane_batch_free(lane_batch_of(node));
     }
+    lane_resend_forget(client);
     (void)map_remove(&lane->clients, str_sub(&client->id, sizeof(client->id)));
     list_remove(&client->idle);
     list_remove(&client->note);
@@ -142,6 +144,9 @@ static void lane_client_cancel(struct lane *lane, struct lane_batch *batch,
     struct lane_client *client = batch->client;
 
     must(client != NULL);
+    if (batch->is_resent) {
+        lane_resend_keep(client, batch);
+    }
     lane_answer_all(lane, batch, err, out);
     if (batch->phase == LANE_ARRIVING && !batch->is_decided) {
         /* The plugin has its bytes. */
@@ -171,6 +176,7 @@ void lane_client_cancel_behind(struct lane *lane, struct lane_client *client,
 void lane_client_begin(struct lane *lane, struct lane_client *client,
                        int16_t epoch, struct lane_effects *out)
 {
+    lane_resend_begin(client);
     lane_client_cancel_behind(lane, client, &client->arriving,
                               ERR_INVALID_PRODUCER_EPOCH, out);
     lane_client_begin_parts(client);
@@ -213,7 +219,7 @@ void lane_client_take_back(struct lane *lane, struct lane_batch *batch,
 /* Whether an inherited batch has a part that no retry is bringing. */
 static bool lane_batch_awaits_probe(const struct lane_batch *batch)
 {
-    return batch->is_inherited && !batch->is_cutting &&
+    return batch->is_doubted && !batch->is_cutting &&
            batch->moving + batch->there + batch->done + batch->presumed <
                batch->parts_count;
 }

@@ -44,6 +44,7 @@ static void lane_free_clients(struct lane *lane)
 
         lane_free_batches(&client->batches);
         lane_free_batches(&client->arriving);
+        lane_resend_forget(client);
         mem_free(client->streams);
         mem_free(client);
     }
@@ -105,7 +106,8 @@ static void lane_ask(struct lane *lane, struct lane_batch *batch,
                      struct lane_effects *out)
 {
     struct lane_effect *effect = lane_effect(
-        out, batch->is_cutting ? LANE_CUT : LANE_ASK, batch->source);
+        out, batch->is_cutting || batch->is_resent ? LANE_CUT : LANE_ASK,
+        batch->source);
 
     batch->is_decided = false;
     effect->parts = batch->parts;
@@ -118,8 +120,10 @@ static void lane_begin_batch(struct lane *lane, struct lane_client *client,
                              struct lane_request *request,
                              struct lane_effects *out)
 {
-    struct lane_batch *batch = MEM_NEW(struct lane_batch);
+    struct lane_batch *batch =
+        client != NULL ? lane_resend_take(client, request) : NULL;
 
+    batch = batch != NULL ? batch : MEM_NEW(struct lane_batch);
     batch->client = client;
     batch->epoch = request->producer_epoch;
     batch->base_sequence = request->base_sequence;
@@ -258,11 +262,14 @@ static enum err lane_check_sequence(struct lane *lane,
         return ERR_INVALID_PRODUCER_EPOCH;
     }
     if (request->producer_epoch > client->epoch) {
-        if (request->base_sequence != 0) {
-            return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        enum err err = request->base_sequence != 0
+                           ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
+                           : lane_resend_prepare(lane, client, request, out);
+
+        if (err == ERR_NONE) {
+            lane_client_begin(lane, client, request->producer_epoch, out);
         }
-        lane_client_begin(lane, client, request->producer_epoch, out);
-        return ERR_NONE;
+        return err;
     }
     if (client->is_resuming) {
         return lane_try_resume(client, request);
@@ -442,7 +449,10 @@ static void lane_place(struct lane *lane, struct lane_batch *batch,
         lane_place_retry(lane, batch, out);
     } else if (batch->client == NULL) {
         lane_place_plain(lane, batch, out);
-    } else if (batch->verdict == LANE_REJECTED) {
+    } else if (batch->verdict == LANE_REJECTED && batch->is_resent) {
+        lane_client_take_back(lane, batch, ERR_REQUEST_TIMED_OUT, out);
+    } else if (batch->verdict == LANE_REJECTED ||
+               batch->verdict == LANE_FAILED) {
         lane_place_rejected(lane, batch, out);
     } else {
         batch->phase = LANE_READY;
@@ -462,9 +472,11 @@ void lane_decided(struct lane *lane, struct lane_request *request,
     batch->verdict = decision->verdict;
     batch->err = decision->err;
     if (!batch->is_cutting && decision->verdict == LANE_SPLIT) {
+        batch->append_time_ms = decision->now_ms;
+    }
+    if (!batch->is_split && decision->verdict == LANE_SPLIT) {
         batch->is_split = true;
         batch->generation = decision->generation;
-        batch->append_time_ms = decision->now_ms;
         lane_parts_set(batch, decision->parts, decision->parts_count);
         lane_batch_set_memo(batch, decision->memo);
     }

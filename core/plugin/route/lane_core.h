@@ -28,6 +28,10 @@
  * of its epoch are stored too. While one of them lacks a part that only a retry
  * can bring, a stored batch gets REQUEST_TIMED_OUT.
  *
+ * **A new epoch.** Clients send their unconfirmed batches again with new
+ * numbers. The lane recognizes them by records_crc, and has them cut into the
+ * parts that are still missing (lane_resend_core.c).
+ *
  * **A batch is begun only if it can be finished.** While one of its homes takes
  * no writes, or a home that an earlier open batch of its client needs, it gets
  * NOT_ENOUGH_REPLICAS and nothing of it is stored. Otherwise a client that
@@ -143,7 +147,7 @@ struct lane_request {
     int32_t count;    /* of records */
     uint32_t bytes;   /* that the caller holds for it */
     uint32_t crc;     /* of the batch as it was sent */
-    uint32_t records_crc; /* with a serial: batch_records_crc() */
+    uint32_t records_crc; /* the same in any epoch; 0: none */
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
     bool may_skip; /* its client may skip the numbers of a rejected batch */
@@ -338,7 +342,8 @@ void lane_seeded(struct lane *lane, int64_t now_ms);
  * Answers: OUT_OF_ORDER_SEQUENCE_NUMBER and INVALID_PRODUCER_EPOCH as Kafka,
  * INVALID_RECORD to a producer id without epoch or sequence, and to an id of a
  * lane; NOT_LEADER_OR_FOLLOWER to the first try to skip a rejected batch, and
- * to the first try of an unknown client that does not begin with sequence 0.
+ * to the first try of an unknown client that does not begin with sequence 0,
+ * and to a new epoch until the homes have told what they have of the old one.
  * With may_retry_late, DUPLICATE_SEQUENCE_NUMBER to a batch that is older than
  * the client's last five and known to be stored. INVALID_TXN_STATE to a batch
  * without a serial whose client is in a transaction. */

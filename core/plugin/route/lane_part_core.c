@@ -159,7 +159,7 @@ void lane_part_miss(struct lane *lane, struct lane_part *part)
 
 void lane_part_give_up(struct lane *lane, struct lane_part *part)
 {
-    if (part->batch->is_inherited) {
+    if (part->batch->is_doubted) {
         lane_part_presume(lane, part, LANE_PRESUMED_NOT);
     } else {
         lane_part_miss(lane, part);

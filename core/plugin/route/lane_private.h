@@ -3,9 +3,10 @@
  *   lane_core.c          requests: they arrive, are decided about, leave
  *   lane_answer_core.c   when a request is answered and released
  *   lane_client_core.c   clients: whose turn it is, and what is taken back
- *   lane_admit_core.c    whether a client or a batch is let in; who is
- * forgotten lane_part_core.c     parts on the way to their homes
+ *   lane_admit_core.c    which clients and batches are let in or forgotten
+ *   lane_part_core.c     parts on the way to their homes
  *   lane_probe_core.c    asks homes about the parts of an earlier leader
+ *   lane_resend_core.c   batches that come again in a new epoch
  *   lane_journal_core.c  writes of the journal; notes
  *   lane_txn_core.c      the transaction of a client begins and ends
  *   lane_seed_core.c     recovery
@@ -68,9 +69,11 @@ struct lane_batch {
     uint32_t records_crc; /* as in its request; 0: unknown */
     enum lane_phase phase;
     bool is_split;
-    bool is_stored;     /* whole, or all of its parts */
-    bool is_promised;   /* a client was told that it is, when it was written */
-    bool is_inherited;  /* an earlier leader wrote its receipt */
+    bool is_stored;    /* whole, or all of its parts */
+    bool is_promised;  /* a client was told that it is, when it was written */
+    bool is_inherited; /* from the log or the journal of an earlier leader */
+    bool is_doubted;   /* only a probe tells whether an IDLE part is stored */
+    bool is_resent; /* it has the missing parts of an earlier epoch's batch */
     bool was_repeated;  /* this lane has seen a retry */
     bool has_failed;    /* its last retry ended with LANE_FAILED */
     bool is_cutting;    /* for a retry */
@@ -138,8 +141,11 @@ struct lane_client {
     struct list arriving; /* batches ARRIVING and READY, in order */
     struct list batches;  /* those that came further, before them in order */
     int32_t batches_count;
-    int32_t live;    /* batches that have a source */
-    int32_t cutting; /* batches that are; these five make invariant 2 */
+    struct list resends; /* batches of earlier epochs that may come again */
+    int32_t resends_count;
+    int64_t resends_end; /* they come before this sequence, or never */
+    int32_t live;        /* batches that have a source */
+    int32_t cutting;     /* batches that are; these five make invariant 2 */
     int32_t receipts_writing;
     int32_t wholes_unstored;
     int32_t wholes_writing;
@@ -394,9 +400,30 @@ void lane_probe_count_retry(struct lane *lane, struct lane_batch *batch);
 /* Asks about the unknown parts that hold up a request of the client. */
 void lane_probe_client(struct lane *lane, struct lane_client *client,
                        struct lane_effects *out);
+/* Asks about the unknown parts of one batch. */
+void lane_probe_batch(struct lane *lane, const struct lane_batch *batch,
+                      struct lane_effects *out);
 /* The home is not busy any more: sends the probes that waited for it. */
 void lane_probe_resume(struct lane *lane, struct lane_home *home,
                        struct lane_effects *out);
+
+/* lane_resend_core.c */
+/* The request would begin a new epoch. Keeps the batches that may come again.
+ * Errors: ERR_NOT_LEADER_OR_FOLLOWER (the lane does not know yet which of their
+ *         parts are stored). */
+MUST_USE enum err lane_resend_prepare(struct lane *lane,
+                                      struct lane_client *client,
+                                      const struct lane_request *request,
+                                      struct lane_effects *out);
+/* The new epoch begins. Sets for how long the kept batches are expected. */
+void lane_resend_begin(struct lane_client *client);
+/* Keeps a copy of the batch without its stored parts. */
+void lane_resend_keep(struct lane_client *client,
+                      const struct lane_batch *batch);
+/* Takes the kept batch that has the records of a new request; NULL: none. */
+struct lane_batch *lane_resend_take(struct lane_client *client,
+                                    const struct lane_request *request);
+void lane_resend_forget(struct lane_client *client);
 
 /* lane_txn_core.c */
 /* Drops all batches of the client, and answers their requests with err. Its

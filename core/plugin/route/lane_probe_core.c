@@ -22,7 +22,7 @@ static bool lane_part_is_unknown(const struct lane_part *part)
 
 static bool lane_batch_is_in_doubt(const struct lane_batch *batch)
 {
-    return batch->is_inherited && !batch->is_stored && !batch->is_cutting &&
+    return batch->is_doubted && !batch->is_stored && !batch->is_cutting &&
            batch->epoch == batch->client->epoch;
 }
 
@@ -125,8 +125,8 @@ static const struct list *lane_probe_end(const struct lane_client *client)
     return end;
 }
 
-static void lane_probe_batch(struct lane *lane, const struct lane_batch *batch,
-                             struct lane_effects *out)
+void lane_probe_batch(struct lane *lane, const struct lane_batch *batch,
+                      struct lane_effects *out)
 {
     for (int32_t i = 0; lane_batch_is_in_doubt(batch) && i < batch->parts_count;
          i++) {
@@ -157,6 +157,8 @@ bool lane_probe_all(struct lane *lane, int64_t since_ms,
     for (size_t at = 0; map_next(&lane->clients, &at, &id, &found);) {
         struct lane_client *client = found;
 
+        /* Their parts must not follow a change of the partitioning. */
+        lane_resend_forget(client);
         list_each(node, &client->batches)
         {
             const struct lane_batch *batch = lane_batch_of(node);

@@ -70,6 +70,7 @@ static struct lane_batch *lane_seed_batch(struct lane_client *client,
     batch->base_sequence = base_sequence;
     batch->count = count;
     batch->phase = LANE_KNOWN;
+    batch->is_inherited = true;
     list_init(&batch->waiting);
     list_init(&batch->asked);
     list_push(before->next, &batch->node);
@@ -116,7 +117,7 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     lane_seed_stored(client);
     batch = lane_seed_batch(client, receipt->base_sequence, receipt->count);
     batch->is_split = true;
-    batch->is_inherited = true;
+    batch->is_doubted = true;
     batch->records_crc = receipt->records_crc;
     batch->offset = -1;
     batch->generation = receipt->generation;

@@ -189,6 +189,8 @@ static int8_t receipt_choose_version(const struct receipt_entry *entry)
     bool has_run =
         entry->kind == RECEIPT_BATCH && entry->batch.stored.count > 0;
     bool has_serial = entry->kind == RECEIPT_BATCH && entry->batch.serial != 0;
+    bool has_crc =
+        entry->kind == RECEIPT_BATCH && entry->batch.records_crc != 0;
 
     for (int32_t i = 0;
          entry->kind == RECEIPT_NOTE && i < entry->note.clients_count; i++) {
@@ -198,9 +200,10 @@ static int8_t receipt_choose_version(const struct receipt_entry *entry)
         has_run = has_run || client->stored.count > 0;
         for (int32_t k = 0; k < client->receipts_count; k++) {
             has_memo = has_memo || client->receipts[k].memo.len > 0;
+            has_crc = has_crc || client->receipts[k].records_crc != 0;
         }
     }
-    if (has_serial) {
+    if (has_serial || has_crc) {
         return RECEIPT_VERSION_SERIAL;
     }
     if (has_run) {

@@ -54,7 +54,7 @@ struct receipt {
     int64_t producer_id; /* the client's */
     int16_t producer_epoch;
     int64_t serial;       /* of its transaction; 0: none */
-    uint32_t records_crc; /* with a serial: batch_records_crc() */
+    uint32_t records_crc; /* as in struct lane_request */
     int32_t base_sequence;
     int32_t count;          /* of records */
     int64_t generation;     /* log index of the plugin's attachment */
