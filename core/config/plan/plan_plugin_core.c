@@ -234,6 +234,8 @@ static void plan_compare_stage(struct plan_work *work,
     struct plan_item *item;
     struct why why = {{0}};
 
+    pair.failed = plan_failures_count(work->input->failures,
+                                      str_of(wanted->name), stage, work->arena);
     /* A kept partitioner is shown and tried like that of any new topic. */
     if (topic == NULL && is_live && is_same && now != NULL &&
         !work->input->is_for_broker) {

@@ -196,6 +196,13 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
     }
     if (source != NULL) {
         plan_words_text(arena, wanted, pair->attached, &text);
+        if (pair->failed > 0 &&
+            !str_eq(wanted->spec.words.on_error,
+                    attachment_words_of(pair->attached).on_error)) {
+            text = arena_printf(arena, "%.*s (%lld record%s failed so far)",
+                                STR_ARG(text), (long long)pair->failed,
+                                pair->failed == 1 ? " has" : "s have");
+        }
         if (str_eq(source->name, wanted->spec.plugin)) {
             plan_options_text(arena, pair, &text);
         }

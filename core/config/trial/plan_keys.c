@@ -26,10 +26,7 @@ struct keys_job {
     struct plan_shares *shares; /* NULL: the job counts moved keys */
     /* Of the new partitioner: */
     struct key_spread spread;
-    int32_t answers;
-    int32_t first_answer;
     int32_t clients_move; /* moved records that it leaves to their clients */
-    bool answers_differ;
     bool reads_index_0;
 };
 
@@ -168,8 +165,6 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     int32_t from = keys_settle(&job->before, before, key);
     int32_t to = keys_settle(&job->after, after, key);
 
-    job->first_answer = job->answers++ == 0 ? after : job->first_answer;
-    job->answers_differ |= after != job->first_answer;
     if (job->shares != NULL) {
         keys_add_share(job->shares, after);
         return;
@@ -262,29 +257,13 @@ static bool keys_take_batch(void *arg, const struct batch_header *header,
     return plan_sample_goes_on(&job->sample);
 }
 
-static void keys_warn_of_slips(const struct keys_job *job, struct arena *arena)
+static void keys_warn_of_index_0(const struct keys_job *job,
+                                 struct arena *arena)
 {
-    enum { ANSWERS_MIN = 20 }; /* fewer may be equal by chance */
-
     if (job->reads_index_0) {
         plan_warn(arena, job->item,
                   STR_LIT("the partitioner reads index 0 of a list, which is "
                           "nil: add 1"));
-    } else if (job->answers < ANSWERS_MIN || job->answers_differ ||
-               job->after.partitions == 1) {
-        return;
-    } else if (job->first_answer >= 0) {
-        plan_warn(arena, job->item,
-                  arena_printf(arena,
-                               "the partitioner sends all of the last %d "
-                               "records to partition %d",
-                               job->answers, job->first_answer));
-    } else if (job->first_answer == PLUGIN_KEEP) {
-        plan_warn(arena, job->item,
-                  arena_printf(arena,
-                               "the partitioner returns no partition for any "
-                               "of the last %d records",
-                               job->answers));
     }
 }
 
@@ -332,7 +311,7 @@ void plan_keys_count(const struct plan_look *look,
                 job.clients_move, job.item->topic.keys));
     }
     if (used->partitioner != NULL && job.after.partitioner.state != NULL) {
-        keys_warn_of_slips(&job, arena);
+        keys_warn_of_index_0(&job, arena);
     }
     plan_sample_close(&job.before.partitioner);
     plan_sample_close(&job.after.partitioner);
@@ -369,7 +348,7 @@ static void keys_report_trial(const struct keys_job *job, bool may_quote,
     /* plan_keys_count() reports these for a live partitioner. */
     if (item->kind == PLAN_SHADOW ||
         !str_eq(plugin->words.mode, STR_LIT("live"))) {
-        keys_warn_of_slips(job, arena);
+        keys_warn_of_index_0(job, arena);
     }
     if (job->shares->failed > 0 && item->topic.keys_failed == 0) {
         plan_warn(
