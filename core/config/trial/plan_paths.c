@@ -1,13 +1,16 @@
 /* plan_paths.c - finds the fields of a view or a plugin that no sampled record
- * has. Such a name is often a typo. */
+ * has. Such a name is often a typo. A mask is refused if a readable field looks
+ * like the one that it was meant for. */
 #include "config/trial/plan_look_private.h"
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "config/trial/mask_search_core.h"
 #include "config/trial/plan_zeros.h"
 #include "config/settings/settings_schemas.h"
 #include "plugin/format/json_marks.h"
 #include "plugin/lua/lexer.h"
+#include "plugin/lua/value.h"
 #include "plugin/view/topic_view_core.h"
 
 #include <ctype.h>
@@ -15,17 +18,17 @@
 struct look_path {
     const char *owner; /* "select" */
     struct str name;
-    struct where test; /* that a record with the field passes */
-    /* The same in Avro and Protobuf, where a mask's path has other spellings.
-     */
-    struct where binary_test;
-    bool is_unknown;  /* in the schema of the current record */
+    struct where test;        /* that a record with the field passes */
+    struct mask_search *mask; /* in place of the test; NULL: it is not a mask */
+    bool is_unknown;          /* in the schema of the current record */
     const char *kind; /* that the field needs for its range; NULL: any */
 };
 
 /* The masks of an item, for the schemas of its records. */
 struct look_masks {
     struct zeros_rules rules;
+    struct str *hidden; /* the paths of all its masks, also of unchanged ones */
+    size_t hidden_count;
     struct masker masker;
     struct plan_item *item;
     struct arena *arena;
@@ -37,26 +40,16 @@ static void paths_free_masks(struct arena_cleanup *cleanup)
     masker_fini(&container_of(cleanup, struct look_masks, cleanup)->masker);
 }
 
-/* conditions: stay for as long as the arena. Of several, only the last one
- * applies to Avro and Protobuf. */
-static void paths_add_all(struct look_paths *paths, const char *owner,
-                          const struct condition *conditions, size_t count,
-                          struct arena *arena)
-{
-    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) = (struct look_path){
-        .owner = owner,
-        .name = conditions->field,
-        .test = where_compile(conditions, count, arena),
-        .binary_test = where_compile(&conditions[count - 1], 1, arena)};
-}
-
 static void paths_add(struct look_paths *paths, const char *owner,
                       const struct condition *condition, struct arena *arena)
 {
     struct condition *copy = ARENA_NEW(arena, struct condition);
 
     *copy = *condition;
-    paths_add_all(paths, owner, copy, 1, arena);
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
+        (struct look_path){.owner = owner,
+                           .name = copy->field,
+                           .test = where_compile(copy, 1, arena)};
 }
 
 /* A range of texts matches no number, and a range of numbers no text or object.
@@ -115,23 +108,33 @@ static void paths_add_view(struct look_paths *paths,
     }
 }
 
-/* A masked path leads through arrays, so each of its names is looked for in the
- * whole value. quoted: the path as JSON. */
-static void paths_add_mask(struct look_paths *paths, const char *owner,
-                           struct str quoted, struct arena *arena)
+static void paths_add_mask(struct look_paths *paths,
+                           const struct settings_plugin *plugin,
+                           struct str path, struct arena *arena)
 {
-    struct condition *names =
-        arena_array(arena, WHERE_CONDITIONS_MAX, sizeof(*names));
-    struct str path = str_sub(quoted.ptr + 1, quoted.len - 2);
-    size_t count = 0;
+    struct mask_search *mask = ARENA_NEW(arena, struct mask_search);
 
-    while (!str_is_null(quoted) && count < WHERE_CONDITIONS_MAX) {
-        names[count++] =
-            (struct condition){.field = path,
-                               .place = CONDITION_VALUE,
-                               .contains = format_path_next(&quoted)};
+    *mask = (struct mask_search){.path = path,
+                                 .hidden = paths->masks->hidden,
+                                 .hidden_count = paths->masks->hidden_count,
+                                 .is_at_any_depth =
+                                     !settings_traits(plugin).rewrites};
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) = (struct look_path){
+        .owner = plugin->spec.plugin.ptr, .name = path, .mask = mask};
+}
+
+static void paths_list_hidden(struct look_masks *masks)
+{
+    const struct settings_lineup *lineup = masks->item->lineup;
+    struct zeros_rules all = {0};
+
+    for (int32_t i = 0; i < lineup->count; i++) {
+        plan_zeros_add_rules(&all, &lineup->items[i], masks->arena);
     }
-    paths_add_all(paths, owner, names, count, arena);
+    masks->hidden = arena_array(masks->arena, all.count, sizeof(struct str));
+    for (size_t i = 0; i < all.count; i++) {
+        masks->hidden[masks->hidden_count++] = all.items[i].rule.path;
+    }
 }
 
 /* Stored records may lack a path that is masked already. */
@@ -157,7 +160,7 @@ static void paths_add_masks(struct look_paths *paths,
 
         if (value.kind == JSONSCAN_TEXT && !value.is_escaped &&
             memmem(stored.ptr, stored.len, quoted.ptr, quoted.len) == NULL) {
-            paths_add_mask(paths, pair->wanted->spec.plugin.ptr, quoted, arena);
+            paths_add_mask(paths, pair->wanted, value.text, arena);
         }
     }
 }
@@ -174,6 +177,7 @@ struct look_paths plan_paths_of(const struct plan_look *look,
                             .arena = arena,
                             .cleanup.run = paths_free_masks};
     arena_on_reset(arena, &paths.masks->cleanup);
+    paths_list_hidden(paths.masks);
     if (item->kind == PLAN_VIEW) {
         paths_add_view(&paths, item, arena);
     }
@@ -215,10 +219,29 @@ static void paths_find_in_schema(struct look_paths *paths,
     }
 }
 
+static bool paths_is_in_record(const struct look_paths *paths,
+                               const struct look_path *path,
+                               const struct record *record,
+                               const struct json_marks *marks)
+{
+    const struct condition_reader nobody = {0};
+    struct str json = record->value;
+
+    if (path->is_unknown) {
+        return false;
+    }
+    if (registry_has_prefix(json)) {
+        json = str_sub(json.ptr + REGISTRY_PREFIX_BYTES,
+                       json.len - REGISTRY_PREFIX_BYTES);
+    }
+    return path->mask != NULL
+               ? mask_search_value(path->mask, json, paths->masks->arena)
+               : where_matches_decoded(&path->test, record, marks, &nobody);
+}
+
 void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload)
 {
-    const struct condition_reader nobody = {0};
     struct record_iter iter;
     struct record record;
 
@@ -242,9 +265,7 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
         for (size_t i = 0; i < paths->count; i++) {
             const struct look_path *at = &paths->items[i];
 
-            if (at->is_unknown ||
-                !where_matches_decoded(is_binary ? &at->binary_test : &at->test,
-                                       &record, &marks, &nobody)) {
+            if (!paths_is_in_record(paths, at, &record, &marks)) {
                 paths->items[kept++] = *at;
             }
         }
@@ -294,6 +315,21 @@ static bool paths_is_planned(const struct plan_look *look, struct str path,
     return false;
 }
 
+static void paths_refuse_mask(const struct look_path *at, int32_t records,
+                              struct plan_item *item, struct arena *arena)
+{
+    struct str near = value_escape(arena, at->mask->near);
+
+    item->kind = PLAN_ERROR;
+    item->why = arena_printf(
+        arena,
+        "%s names \"%.*s\", which is in 0 of the last %d record%s, while "
+        "\"%s\" would stay readable: write that path too or instead; if that "
+        "field may be read, add --allow-reveal",
+        at->owner, STR_ARG(at->name), records, records == 1 ? "" : "s",
+        near.ptr);
+}
+
 void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena)
 {
@@ -304,7 +340,10 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
         if (paths_is_planned(paths->look, at->name, arena)) {
             continue;
         }
-        if (at->kind == NULL) {
+        if (at->mask != NULL && !str_is_null(at->mask->near) &&
+            !paths->look->allow_reveal) {
+            paths_refuse_mask(at, records, item, arena);
+        } else if (at->kind == NULL) {
             plan_warn(arena, item,
                       arena_printf(arena,
                                    "%s names \"%.*s\", which is in 0 of the "
