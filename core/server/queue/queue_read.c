@@ -101,7 +101,9 @@ static uint64_t queue_source_masks(const struct queue_source *source)
     const struct topic *topic = source->topic;
     uint64_t h = 0;
 
-    if (source->named == topic && !lineup_changes_reads(topic->serializers)) {
+    /* Dead letters may inherit the masks of their topic. */
+    if (source->named == topic && !lineup_changes_reads(topic->serializers) &&
+        str_is_null(topic_name_without_dlq(topic->name))) {
         return 0;
     }
     fingerprint_int(&h, (int64_t)lineup_index(topic->serializers));
