@@ -78,7 +78,8 @@ def test_only_the_producers_of_held_records_wait_for_space(new_cluster,
                                                            is_leader):
     def produce():
         with leader.connect() as raw:
-            return calls.produce(raw, "t", batch([b"y"]))["ErrorCode"]
+            return calls.produce(
+                raw, "t", batch([b"y"], timestamp=1000))["ErrorCode"]
 
     cluster = new_cluster(3, DECLARED, **SETTINGS)
     volumes = {node.id: MadeUp(node.disk) for node in cluster}
@@ -98,7 +99,7 @@ def test_only_the_producers_of_held_records_wait_for_space(new_cluster,
     await_cause(cluster, "full")
     cluster.produce("other", [b"x"])
     assert cluster.leader("t") is leader
-    leader.cli("group", "delete", "q", "--yes")
+    leader.cli("group", "delete", "q", "--yes", "--data", leader.data)
     until("an append", lambda: produce() == 0)
 
 
@@ -123,7 +124,8 @@ def test_an_upgrade_alone_stops_no_queue_and_holds_nothing(new_cluster):
         member.acknowledge(member.take(1), share.REJECT)
         until("the job is dropped", lambda: not member.fetch()
               and node.sql("select offset from offsets") == [(6,)])
-    node.cli("topic", "trim", "t", "--before", "end", "--yes")
+    node.cli("topic", "trim", "t", "--before", "end", "--yes",
+             "--data", node.data)
     node.cli("apply", "--yes", "--data", node.data)
     assert node.sql("select * from awaited_apply") == []
     put_expired(cluster)

@@ -278,10 +278,10 @@ def test_the_plan_warns_of_dropped_records(site):
         calls.append(raw, "d", batch([b"a"] * 3))
     with share.Member(site.broker.bootstrap, "d", "d") as member:
         member.acknowledge(member.take(3), share.RELEASE)
-    for harmless in "deliveries = 2", "deliveries = 1, dead_letter = true":
+    for harmless in "deliveries = 2, dead_letter = false", "deliveries = 1":
         site.config(config % harmless)
         assert "drops" not in site.run("plan", code=2)[0]
-    site.config(config % "deliveries = 1")
+    site.config(config % "deliveries = 1, dead_letter = false")
     assert "this drops 3 open records" in site.run("plan", code=2)[0]
     site.hang_up("groups: this drops 3")
 

@@ -71,12 +71,15 @@ def test_only_the_group_that_fills_the_memory_waits(
 
 @pytest.mark.parametrize("end", ["none", "stop", *(
     pytest.param(end, marks=pytest.mark.slow) for end in ("leave", "delete"))])
-def test_the_log_counts_each_dropped_job(end):
+def test_the_log_counts_each_dropped_job(end, tmp_path):
     def dropped(group):
         return sum(map(int, re.findall(
             rf'group "{group}", \S+-0: dropped (\d+)', site.broker.log())))
 
     with running(**{"limits.loops": 1}) as site, site.connect(BOSS) as raw:
+        (tmp_path / "config.lua").write_text(
+            'groups = { ["*"] = { queue = { dead_letter = false } } }')
+        site.run("apply", "--yes", "--config", tmp_path / "config.lua")
         calls.create(raw, "t")
         put(raw, "t", [b"job"] * 5)
         members = []

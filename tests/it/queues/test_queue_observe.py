@@ -21,7 +21,7 @@ ROUTER = """return { api = 1, route = function(record)
            at = record.value == "later" and 4102444800000 }
 end }"""
 CONFIG = """return { groups = { ["routed*"] = {
-  queue = { start = "earliest", router = "jobs" } } } }"""
+  queue = { start = "earliest", router = "jobs", dead_letter = false } } } }"""
 
 
 @contextlib.contextmanager

@@ -41,7 +41,8 @@ views = {{
             on_error = "stop" }},
 }}
 groups = {{
-  ["*"] = {{ queue = {{ start = "earliest", deliveries = 100, lock = "1h" }} }},
+  ["*"] = {{ queue = {{ start = "earliest", deliveries = 100, lock = "1h",
+                        dead_letter = false }} }},
   ["routed*"] = {{ queue = {{ start = "earliest", router = "picky" }} }},
 }}
 """

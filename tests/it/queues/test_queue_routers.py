@@ -151,7 +151,7 @@ def test_verdicts_and_failures_are_counted_and_become_letters(queue):
 
 
 def test_a_reload_and_a_rollback_route_open_records_again(queue):
-    queue.serve("'obeys'")
+    queue.serve("'obeys'", "dead_letter = false")
     queue.send({"key": 7}, {"at": now() + HOUR}, b"good")
     with queue.member("a") as a, queue.member("b") as b:
         a.acknowledge(gets(a, 2))
@@ -161,7 +161,7 @@ def test_a_reload_and_a_rollback_route_open_records_again(queue):
         assert offsets(b.take(1)) == [0]
         queue.plugin("obeys", GIVES_TO % "nobody")
         queue.cli("apply", "--yes")
-        queue.declare("'obeys'", "deliveries = 77")
+        queue.declare("'obeys'", "deliveries = 77, dead_letter = false")
         queue.cli("apply", "--yes")
         gets(b)
         queue.cli("plugin", "rollback", "obeys", "--yes")

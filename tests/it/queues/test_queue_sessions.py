@@ -27,7 +27,8 @@ views = {{
   mine = {{ from = "owned", where = {{ key = {{ user = true }} }} }},
   german = {{ from = "orders", {GERMAN} }},
 }}
-groups = {{ ["*"] = {{ queue = {{ start = "earliest", lock = "1h" }} }} }}
+groups = {{ ["*"] = {{ queue = {{ start = "earliest", lock = "1h",
+                                  dead_letter = false }} }} }}
 """
 
 
