@@ -50,6 +50,7 @@ static const struct table_rule table_rules[] = {
     {"alert_rules", ACL_DESCRIBE, false},
     {"alerts", ACL_DESCRIBE, false},
     {"applied", ACL_DESCRIBE, false},
+    {"awaited_apply", ACL_DESCRIBE, false},
     {"broker_listeners", ACL_DESCRIBE, false},
     {"brokers", ACL_DESCRIBE, false},
     {"cluster", ACL_DESCRIBE, false},
@@ -65,6 +66,7 @@ static const struct table_rule table_rules[] = {
     {"user_passwords", ACL_DESCRIBE, false},
     {"user_roles", ACL_DESCRIBE, false},
     {"users", ACL_DESCRIBE, false},
+    {"view_readers", ACL_DESCRIBE, false},
 
     {"broker_configs", ACL_DESCRIBE_CONFIGS, false},
     {"cluster_configs", ACL_DESCRIBE_CONFIGS, false},
