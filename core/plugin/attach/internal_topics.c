@@ -5,6 +5,7 @@
 #include "metadata/model/queue_range_core.h"
 #include "base/array.h"
 #include "base/trace.h"
+#include "metadata/model/letters_core.h"
 #include "metadata/model/mirror_core.h"
 
 #include <inttypes.h>
@@ -110,6 +111,64 @@ static bool internal_topics_lack_dlq(const struct internal_topics *wanted,
             !mirror_is_read_only(dlq->settings.mirror));
 }
 
+/* How long the topic keeps a record; for a pipeline, any of its sources. */
+static int64_t internal_topics_kept_ms(const struct internal_topics *wanted,
+                                       const struct state *state)
+{
+    const struct pipeline *pipeline = wanted->pipeline;
+    int64_t kept_ms = letters_kept_ms(&wanted->topic->settings);
+
+    for (int32_t i = 0; pipeline != NULL && i < pipeline->sources_count; i++) {
+        const struct topic *source = topics_resolve(
+            &state->topics, topics_find(&state->topics, pipeline->sources[i]));
+
+        if (source != NULL) {
+            kept_ms = MAX(kept_ms, letters_kept_ms(&source->settings));
+        }
+    }
+    return kept_ms;
+}
+
+/* The retention.ms that NAME.dlq needs; 0: the default is enough. */
+static int64_t internal_topics_needed_ms(const struct internal_topics *wanted,
+                                         const struct state *state)
+{
+    const struct topic_settings *defaults = &state->topics.defaults;
+    int64_t ms =
+        letters_retention_ms(internal_topics_kept_ms(wanted, state), defaults);
+
+    if (wanted->retention_ms != 0 ||
+        state->schema_version < LETTERS_RETENTION_LEVEL) {
+        return wanted->retention_ms;
+    }
+    return ms == defaults->retention_ms ? 0 : ms;
+}
+
+/* NAME.dlq, if its letters would expire before their records; or NULL. A
+ * client's own topic of that name stays as it is, and so does a retention that
+ * was set to be shorter. */
+static const struct topic *
+internal_topics_find_short(const struct internal_topics *wanted,
+                           const struct state *state)
+{
+    const struct topic *dlq =
+        wanted->retention_ms != 0 ||
+                internal_topics_needed_ms(wanted, state) == 0
+            ? NULL
+            : internal_topics_find(wanted, state, ".dlq");
+
+    if (dlq == NULL || mirror_is_read_only(dlq->settings.mirror) ||
+        !(wanted->has_dead_letters || str_eq(dlq->source, STR_LIT("plugin"))) ||
+        letters_kept_ms(&dlq->settings) >=
+            internal_topics_kept_ms(wanted, state)) {
+        return NULL;
+    }
+    return wanted->outgrew_letters || str_is_null(topic_find_override(
+                                          dlq, STR_LIT("retention.ms")))
+               ? dlq
+               : NULL;
+}
+
 /* The source of a waiting pipeline is missing while a mirror copies it anew. */
 static bool internal_topics_are_complete(const struct internal_topics *wanted,
                                          const struct state *state)
@@ -117,7 +176,8 @@ static bool internal_topics_are_complete(const struct internal_topics *wanted,
     return wanted->topic == NULL ||
            (!internal_topics_lack_lanes(wanted, state) &&
             !internal_topics_lack_state(wanted, state) &&
-            !internal_topics_lack_dlq(wanted, state));
+            !internal_topics_lack_dlq(wanted, state) &&
+            internal_topics_find_short(wanted, state) == NULL);
 }
 
 /* A new partition is empty, so all its replicas are in sync. */
@@ -289,9 +349,13 @@ enum err internal_topics_prepare(const struct internal_topics *wanted,
     const struct topic *dlq = wanted->has_dead_letters
                                   ? internal_topics_find(wanted, state, ".dlq")
                                   : NULL;
+    const struct topic *short_dlq = internal_topics_find_short(wanted, state);
+    struct internal_topics settled = *wanted;
 
+    settled.retention_ms = internal_topics_needed_ms(wanted, state);
     if (lacks_state || (wanted->has_dead_letters && dlq == NULL)) {
-        *create = internal_topics_describe(wanted, lacks_state, &change->arena);
+        *create =
+            internal_topics_describe(&settled, lacks_state, &change->arena);
         return internal_topics_create(wanted, change, state, why);
     }
     if (dlq != NULL && internal_topics_lack_dlq(wanted, state)) {
@@ -307,10 +371,10 @@ enum err internal_topics_prepare(const struct internal_topics *wanted,
         return internal_topics_create(wanted, change, state, why);
     }
     change->check_only = true;
-    if (dlq != NULL && wanted->alters_retention) {
-        internal_topics_alter(wanted, dlq, "retention.ms",
-                              internal_topics_retention(wanted, &change->arena),
-                              change);
+    if (short_dlq != NULL || (dlq != NULL && wanted->alters_retention)) {
+        internal_topics_alter(
+            wanted, dlq != NULL ? dlq : short_dlq, "retention.ms",
+            internal_topics_retention(&settled, &change->arena), change);
     }
     for (int32_t i = 0; i < wanted->committed_count && change->check_only;
          i++) {
@@ -335,6 +399,7 @@ struct topic_scan {
     char pipeline[TOPIC_NAME_BYTES_MAX + 1];
     int32_t pipeline_at; /* they follow the topics */
     struct map queued;   /* state_find_queue_letters(), when the scan began */
+    struct map outgrown; /* names of owners; see outgrew_letters */
     int64_t offsets_count;
     struct trace_gate gate;
 };
@@ -353,6 +418,19 @@ static struct internal_topics topic_scan_wants(const struct topic_scan *scan,
     wanted.has_dead_letters |=
         map_find(&scan->queued, topic->name) != NULL &&
         topic->name.len + strlen(".dlq") <= TOPIC_NAME_BYTES_MAX;
+    wanted.outgrew_letters = map_find(&scan->outgrown, topic->name) != NULL;
+    return wanted;
+}
+
+static struct internal_topics
+topic_scan_wants_of_pipeline(const struct topic_scan *scan,
+                             const struct pipeline *pipeline,
+                             const struct state *state)
+{
+    struct internal_topics wanted =
+        internal_topics_of_pipeline(pipeline, state);
+
+    wanted.outgrew_letters = map_find(&scan->outgrown, pipeline->name) != NULL;
     return wanted;
 }
 
@@ -382,7 +460,7 @@ static enum err topic_scan_prepare(struct controller_change *change,
     if (scan->topic != NULL) {
         wanted = topic_scan_wants(scan, scan->topic);
     } else if (pipeline != NULL) {
-        wanted = internal_topics_of_pipeline(pipeline, state);
+        wanted = topic_scan_wants_of_pipeline(scan, pipeline, state);
     }
     if (wanted.topic == NULL) {
         change->check_only = true;
@@ -438,8 +516,8 @@ static bool topic_scan_run(struct controller_task *task)
     }
     while (task->change.term != 0 &&
            scan->pipeline_at < pipelines_count(state->topics.pipelines)) {
-        struct internal_topics wanted = internal_topics_of_pipeline(
-            state->topics.pipelines->items[scan->pipeline_at++], state);
+        struct internal_topics wanted = topic_scan_wants_of_pipeline(
+            scan, state->topics.pipelines->items[scan->pipeline_at++], state);
 
         if (!internal_topics_are_complete(&wanted, state)) {
             (void)str_copy(wanted.pipeline->name, scan->pipeline,
@@ -455,6 +533,56 @@ static bool topic_scan_run(struct controller_task *task)
             task, MAX(scan->next_ms - env_now_ms(task->env), (int64_t)0));
     }
     return false;
+}
+
+/* Notes the owner if its letters were kept for before_ms, but are too short for
+ * after_ms. Each broker does so, because it may become the controller. */
+static void topic_scan_note_outgrown(struct topic_scan *scan, struct str owner,
+                                     int64_t before_ms, int64_t after_ms)
+{
+    const struct state *state = controller_state(scan->task.controller);
+    char room[TOPIC_NAME_BYTES_MAX];
+    const struct topic *dlq =
+        topics_find(&state->topics, topic_name_of_dead_letters(owner, room));
+
+    if (dlq != NULL && letters_kept_ms(&dlq->settings) >= before_ms &&
+        letters_kept_ms(&dlq->settings) < after_ms) {
+        (void)map_put(&scan->outgrown, owner, scan);
+        topic_scan_within(scan, 0);
+    }
+}
+
+/* Follows a command that has changed a topic. */
+static void topic_scan_follow_retention(struct topic_scan *scan,
+                                        const struct topic *before,
+                                        const struct topic *after)
+{
+    const struct topics *topics =
+        &controller_state(scan->task.controller)->topics;
+    struct str owner = topic_name_without_dlq(after->name);
+    int64_t before_ms = letters_kept_ms(&before->settings);
+    int64_t after_ms = letters_kept_ms(&after->settings);
+
+    if (before_ms == after_ms) {
+        return;
+    }
+    if (!str_is_null(owner)) {
+        (void)map_remove(&scan->outgrown, owner);
+        topic_scan_within(scan, 0);
+    }
+    topic_scan_note_outgrown(scan, after->name, before_ms, after_ms);
+    for (int32_t i = 0; i < pipelines_count(topics->pipelines); i++) {
+        const struct pipeline *pipeline = topics->pipelines->items[i];
+
+        for (int32_t s = 0; s < pipeline->sources_count; s++) {
+            if (topics_resolve(topics,
+                               topics_find(topics, pipeline->sources[s])) ==
+                after) {
+                topic_scan_note_outgrown(scan, pipeline->name, before_ms,
+                                         after_ms);
+            }
+        }
+    }
 }
 
 /* Whether the queue has stored a dead job, and lacks its TOPIC.dlq. */
@@ -486,7 +614,7 @@ static void topic_scan_on_applied(struct controller_watch *watch,
     if (((scan->offsets_count != offsets_count(&state->offsets) ||
           result->type == COMMAND_CHANGE_GROUPS) &&
          lineup_has_queues(state_assignors(state))) ||
-        result->type == COMMAND_SET_LINEUP ||
+        result->type == COMMAND_SET_LINEUP || result->type == COMMAND_MIGRATE ||
         result->type == COMMAND_ALTER_DEFAULTS) {
         scan->offsets_count = offsets_count(&state->offsets);
         topic_scan_within(scan, SCAN_QUEUES_MS);
@@ -495,6 +623,10 @@ static void topic_scan_on_applied(struct controller_watch *watch,
         if (topic_scan_is_awaited(state, &result->queues.queues[i])) {
             topic_scan_within(scan, SCAN_QUEUES_MS);
         }
+    }
+    if (topic != NULL && result->topic_before != NULL &&
+        !topic_is_view(topic)) {
+        topic_scan_follow_retention(scan, result->topic_before, topic);
     }
     if (result->pipelines_changed ||
         (topic == NULL && result->topic_before != NULL &&
@@ -541,6 +673,9 @@ struct controller_task *internal_topics_open(struct controller *controller)
 
 void internal_topics_close(struct controller_task *task)
 {
-    map_fini(&container_of(task, struct topic_scan, task)->queued);
+    struct topic_scan *scan = container_of(task, struct topic_scan, task);
+
+    map_fini(&scan->queued);
+    map_fini(&scan->outgrown);
     controller_task_close(task);
 }

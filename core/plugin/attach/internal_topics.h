@@ -17,6 +17,7 @@ struct internal_topics {
     bool has_dead_letters;
     int64_t retention_ms;  /* of the dead letters; 0: not set */
     bool alters_retention; /* also if their topic exists */
+    bool outgrew_letters;  /* they were kept long enough until a last change */
     struct uuid new_id;    /* for a topic that is created */
     int64_t at_ms;
     struct author by;
@@ -41,7 +42,8 @@ MUST_USE enum err internal_topics_prepare(const struct internal_topics *wanted,
 
 /* Opens the task that completes internal topics on the controller: after a
  * client has created or grown a topic or deleted its dead letters, and after a
- * crash between two commands. It also keeps NAME.dlq for queues. */
+ * crash between two commands. It also keeps NAME.dlq for queues, and raises its
+ * retention as letters_core.h says. It never lowers that. */
 struct controller_task *internal_topics_open(struct controller *controller);
 void internal_topics_close(struct controller_task *task);
 

@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
+#include "metadata/model/letters_core.h"
 #include "plugin/attach/internal_topics.h"
 
 /* The topic whose dead letters the broker keeps in this one; NULL: none. */
@@ -41,6 +42,11 @@ static bool export_is_internal(struct export *export, const struct topic *topic,
     }
     if (wanted.topic == NULL) { /* the pipeline's source was a copy */
         return false;
+    }
+    if (wanted.retention_ms == 0 &&
+        letters_are_prolonged(&topic->settings,
+                              &export->state->topics.defaults)) {
+        wanted.retention_ms = topic->settings.retention_ms;
     }
     usual = internal_topics_describe(&wanted, is_state, &export->arena);
     for (int32_t i = 0; i < usual.configs_count; i++) {
