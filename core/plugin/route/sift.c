@@ -8,6 +8,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/mem.h"
+#include "plugin/letter/letter_masks.h"
 #include "wire/own_clients.h"
 
 enum { SIFT_HOOKS = ATTACHMENT_RUNS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
@@ -280,6 +281,34 @@ static enum err sift_refuse_size(struct sift *sift)
         (int)sift->records.batch_bytes_max);
 }
 
+/* letter_batch.mask */
+static void sift_mask_letter(void *arg, struct record *letter,
+                             struct arena *arena)
+{
+    letter_masks_apply(arg, letter, arena);
+}
+
+/* `redact` on produce keeps its fields off the disk here too. */
+static enum err sift_build_letters(struct sift *sift,
+                                   struct letter_batch letters, struct str *out)
+{
+    struct letter_masks masks = {.context = sift->asker->context,
+                                 .header = &letters.sent->payload_header,
+                                 .partition = letters.partition,
+                                 .thread = env_compute_thread(),
+                                 .now_ms = sift->job->now_ms,
+                                 .is_for_storing = true,
+                                 .keeps_unreadable = true};
+    enum err err;
+
+    letter_masks_enter(&masks, sift->job->plugins);
+    letters.mask = sift_mask_letter;
+    letters.mask_arg = &masks;
+    err = letter_build(&letters, &sift->arena, out);
+    letter_masks_leave(&masks);
+    return err;
+}
+
 /* Dead letters may exceed max.message.bytes: their headers must not cost the
  * good records of their batch. But no log takes more than a segment at once. */
 static enum err sift_cut_letters(struct sift *sift, struct str *out)
@@ -306,7 +335,7 @@ static enum err sift_cut_letters(struct sift *sift, struct str *out)
         .plain_bytes_max = (size_t)home->settings.max_message_bytes,
         .bytes_max = (size_t)home->settings.segment_bytes};
 
-    if (letter_build(&letters, &sift->arena, out)) {
+    if (sift_build_letters(sift, letters, out)) {
         return why_set(&job->refusal.why, ERR_MESSAGE_TOO_LARGE,
                        "the dead letters of this batch exceed %d MiB or the "
                        "segment.bytes of %s.dlq: send smaller batches",
