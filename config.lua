@@ -125,7 +125,7 @@ pipelines = {}
 -- Queues hand records to workers as jobs. See core/docs/queues.md.
 -- groups = {
 --   ["billing*"] = { assignor = "lag-aware" },
---   mail = { queue = { start = "earliest", backoff = { "1s", "1m" } } },
+--   mail = { queue = { backoff = { "1s", "1m" } } },
 -- }
 
 -- for _, region in ipairs { "eu", "us", "ap" } do
