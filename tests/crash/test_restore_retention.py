@@ -1,5 +1,6 @@
 """Retention does not delete records that have aged in a backup."""
 import json
+import re
 import struct
 from pathlib import Path
 
@@ -77,10 +78,13 @@ def test_a_restore_raises_the_retention_by_the_age(tmp_path: Path) -> None:
         days = {row["topic"]: int(row["value"]) // DAY_MS for row in rows}
         assert days == {"canary": 0, "year": 365} | {
             topic: before + 10 for topic, before in RAISED.items()}
-        plan = run("plan", "--data", copy.data, "--config",
-                   copy.folder / "config.lua", status=None).stdout
-        for topic in RAISED:
-            assert topic in plan, plan
+        plan = run("apply", "--yes", "--data", copy.data, "--config",
+                   copy.folder / "config.lua", status=1,
+                   CLOCK_FILE=copy.folder / "clock").stdout
+        assert "(2d) (drift: set by tidemark restore" in plan, plan
+        assert re.search(r"inherits +retention.ms .*not in the file", plan)
+        assert re.search(r"kept 265h -> kept 1d.*allow-delete", plan), plan
+        run("cluster", "verify", "--data", copy.data)
 
 
 @pytest.mark.slow

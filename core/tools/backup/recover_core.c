@@ -568,6 +568,31 @@ static int64_t rewrite_longer_retention(const struct rewrite *r,
            (age_ms / RECOVER_AGE_STEP_MS + 1) * RECOVER_AGE_STEP_MS;
 }
 
+/* A dead_letter.retention must rise with its topic. Then a plan shows that, and
+ * another change of the serializers does not lower it again. */
+static void rewrite_declared_retention(struct rewrite *r,
+                                       const struct recover_raise *raise)
+{
+    struct topics *topics = &r->state->topics;
+    struct str name = topic_name_without_dlq(raise->topic);
+    struct topic *owner = str_is_null(name) ? NULL : topics_find(topics, name);
+    struct lineup next;
+
+    if (owner == NULL || owner->serializers == NULL ||
+        owner->serializers->dead_letter_retention_ms <= 0) {
+        return;
+    }
+    next = *owner->serializers;
+    next.dead_letter_retention_ms = raise->to_ms;
+    rows_add(r->rows, ROW_LINEUP_PUT);
+    rows_text(r->rows, name);
+    rows_i64(r->rows, (int64_t)next.index);
+    rows_i64(r->rows, next.has_dead_letters);
+    rows_i64(r->rows, next.dead_letter_retention_ms);
+    lineup_unref(topics_put_lineup(topics, name, lineup_new(&next)));
+    topic_unref(topics_link(topics, owner));
+}
+
 /* Records have aged in the backup, where nobody could read them. */
 static enum err rewrite_retention(struct rewrite *r,
                                   const struct recover_age *age)
@@ -589,13 +614,16 @@ static enum err rewrite_retention(struct rewrite *r,
     config.value = arena_printf(r->arena, "%lld", (long long)raise.to_ms);
     *ARRAY_PUSH_LEAN(r->arena, r->report->raised, r->report->raised_count) =
         raise;
+    rewrite_declared_retention(r, &raise);
     return rewrite_apply(
-        r, &(struct command){.type = COMMAND_ALTER_TOPIC,
-                             .alter_topic = {.topic_id = age->topic_id,
-                                             .configs = &config,
-                                             .configs_count = 1,
-                                             .at_ms = r->input->now_ms,
-                                             .source = STR_LIT("restore")}});
+        r, &(struct command){
+               .type = COMMAND_ALTER_TOPIC,
+               .alter_topic = {.topic_id = age->topic_id,
+                               .configs = &config,
+                               .configs_count = 1,
+                               .at_ms = r->input->now_ms,
+                               .source = STR_LIT("restore"),
+                               .by.principal = STR_LIT("tidemark restore")}});
 }
 
 /* --- offsets of groups --- */
