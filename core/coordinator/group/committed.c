@@ -33,6 +33,7 @@
 #include "coordinator/group/coordinator_private.h"
 #include "coordinator/group/pending.h"
 #include "coordinator/group/reset_core.h"
+#include "coordinator/group/view_user.h"
 #include "metadata/model/mirror_core.h"
 #include "plugin/view/view_skips.h"
 
@@ -688,6 +689,31 @@ static void committed_tell_reset(struct committed_commit *commit)
     }
 }
 
+/* Takes the views of another user out of a reader's commit. */
+static void committed_check_user(struct committed_commit *commit)
+{
+    struct coordinator *coordinator = commit->ask.coordinator;
+    bool has_refused = false;
+
+    if (commit->is_reset || !str_is_null(commit->mirror)) {
+        return;
+    }
+    for (int32_t i = 0; i < commit->topics_count; i++) {
+        struct committed_topic *named = &commit->topics[i];
+
+        if (named->denied == ERR_NONE) {
+            named->denied = view_user_check(
+                coordinator, commit->ask.group_id,
+                committed_find_topic(committed_state(coordinator), named),
+                commit->by.principal);
+            has_refused |= named->denied != ERR_NONE;
+        }
+    }
+    if (has_refused) {
+        committed_fill(commit);
+    }
+}
+
 static void committed_enqueue(struct committed *committed,
                               struct change_queue *queue,
                               struct queue_item *item)
@@ -708,6 +734,7 @@ static void committed_commit_run(struct coordinator_ask *ask)
     if (err == ERR_NONE) {
         committed_fill(commit);
         committed_tell_reset(commit);
+        committed_check_user(commit);
     }
     if (err != ERR_NONE || commit->places_count == 0) {
         coordinator_ask_answer(ask, err);
@@ -752,6 +779,7 @@ enum err committed_hold(struct committed_commit *commit)
     if (err == ERR_NONE) {
         commit->retention_ms = -1;
         committed_fill(commit);
+        committed_check_user(commit);
         list_init(&commit->item.node);
         list_push(&commit->ask.coordinator->committed.held, &commit->item.node);
     }
@@ -800,6 +828,10 @@ static void committed_fetch_named(struct committed_fetch *fetch,
                                         ? NULL
                                         : committed_find_topic(state, named);
 
+        if (topic != NULL && !str_is_null(group->reader)) {
+            named->denied = view_user_check(fetch->ask.coordinator, group->group_id, topic, group->reader);
+            topic = named->denied != ERR_NONE ? NULL : topic;
+        }
         for (int32_t j = 0; j < named->partitions_count; j++) {
             struct committed_partition *out = &named->partitions[j];
             const struct offset *offset =

@@ -60,7 +60,8 @@ struct committed_commit {
 /* Any loop. ask.err is for all partitions, then their own: see
  * ERR_UNKNOWN_TOPIC_OR_PARTITION, ERR_UNKNOWN_TOPIC_ID,
  * ERR_OFFSET_METADATA_TOO_LARGE, ERR_POLICY_VIOLATION (the mirror does not copy
- * the topic, or the group has committed an offset itself).
+ * the topic, or the group has committed an offset itself), and the error of
+ * view_user_check().
  * Errors: ERR_ILLEGAL_GENERATION, ERR_GROUP_ID_NOT_FOUND,
  *         ERR_UNKNOWN_MEMBER_ID, ERR_FENCED_INSTANCE_ID,
  *         ERR_STALE_MEMBER_EPOCH, ERR_UNSUPPORTED_VERSION,
@@ -124,6 +125,7 @@ struct committed_group {
     struct str group_id;
     struct str member_id; /* of a consumer group; empty: a tool asks */
     int32_t member_epoch;
+    struct str reader; /* the principal, unless it only watches the group */
     bool all; /* all topics: they are filled in */
     struct committed_topic *topics;
     int32_t topics_count;
@@ -145,7 +147,8 @@ struct committed_fetch {
 /* Any loop. Offset and leader epoch are -1 where nothing is committed; metadata
  * is never null. A partition's errors: ERR_UNKNOWN_TOPIC_ID,
  * ERR_UNSTABLE_OFFSET_COMMIT (require_stable: a transaction may change it),
- * ERR_UNKNOWN_SERVER_ERROR (the answer would be larger than an answer may be).
+ * ERR_UNKNOWN_SERVER_ERROR (the answer would be larger than an answer may be),
+ * that of view_user_check().
  * Errors, of a group: ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE,
  *     ERR_UNKNOWN_MEMBER_ID, ERR_STALE_MEMBER_EPOCH, ERR_ILLEGAL_GENERATION,
  *     ERR_UNKNOWN_SERVER_ERROR (all topics, the same). */

@@ -80,6 +80,7 @@ struct coordinator {
     struct trace_gate rebalance_lines; /* and about groups that rebalance */
     struct trace_gate conversions;     /* and about those that change type */
     struct trace_gate removals;        /* and about groups that were deleted */
+    struct trace_gate second_users;    /* and about second users of views */
     struct trace_gate repairs;         /* and about incomplete plans */
     struct rebalances rebalances;
     struct plugin_set *assignors; /* NULL: none */

@@ -367,11 +367,15 @@ uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
     return topic == NULL ? 0 : topic->reader;
 }
 
-void offsets_set_reader(struct offsets *offsets,
-                        const struct offset_place *place, uint64_t reader)
+static uint64_t offsets_reader_fingerprint(struct str group_id,
+                                           const struct offsets_topic *topic)
 {
-    offsets_find_topic(offsets, place->group_id, place->topic_id)->reader =
-        reader;
+    uint64_t h = 0;
+
+    fingerprint_text(&h, group_id);
+    fingerprint_uuid(&h, topic->topic_id);
+    fingerprint_int(&h, (int64_t)topic->reader);
+    return topic->reader == 0 ? 0 : h;
 }
 
 bool offsets_load_reader(struct offsets *offsets, struct str group_id,
@@ -381,16 +385,36 @@ bool offsets_load_reader(struct offsets *offsets, struct str group_id,
         offsets_find_topic(offsets, group_id, topic_id);
 
     if (topic != NULL) {
+        offsets->digest -= offsets_reader_fingerprint(group_id, topic);
         topic->reader = reader;
+        offsets->digest += offsets_reader_fingerprint(group_id, topic);
     }
     return topic != NULL;
 }
 
+void offsets_set_reader(struct offsets *offsets,
+                        const struct offset_place *place, uint64_t reader,
+                        struct rows *rows)
+{
+    if (offsets_find_reader(offsets, place->group_id, place->topic_id) == reader ||
+        !offsets_load_reader(offsets, place->group_id, place->topic_id, reader)) {
+        return;
+    }
+    rows_add(rows, reader == 0 ? ROW_VIEW_READER_DELETE : ROW_VIEW_READER_PUT);
+    rows_text(rows, place->group_id);
+    rows_text(rows, place->topic_name);
+    if (reader != 0) {
+        rows_i64(rows, (int64_t)reader);
+    }
+}
+
 /* Takes a level out when nothing is left in it. */
 static void offsets_tidy(struct offsets *offsets, struct offsets_group *group,
-                         int32_t topic_place)
+                         int32_t topic_place, const struct offset_place *place,
+                         struct rows *rows)
 {
     if (group->topics[topic_place].count == 0) {
+        offsets_set_reader(offsets, place, 0, rows);
         offsets_topic_fini(&group->topics[topic_place]);
         offsets_shut(group->topics, &group->count, topic_place,
                      sizeof(*group->topics));
@@ -424,7 +448,7 @@ bool offsets_remove(struct offsets *offsets, const struct offset_place *place,
     }
     offset_delete(offsets, place, offset, rows);
     offsets_shut(topic->items, &topic->count, at, sizeof(*offset));
-    offsets_tidy(offsets, group, topic_at);
+    offsets_tidy(offsets, group, topic_at, place, rows);
     return true;
 }
 
@@ -447,7 +471,7 @@ void offsets_remove_group_topic(struct offsets *offsets, struct str group_id,
         offset_delete(offsets, &place, &topic->items[i], rows);
     }
     topic->count = 0;
-    offsets_tidy(offsets, group, at);
+    offsets_tidy(offsets, group, at, &(struct offset_place){group_id, topic_id, topic_name, -1}, rows);
 }
 
 static int offsets_group_cmp(const void *a, const void *b)

@@ -39,7 +39,7 @@ struct offsets_topic {
     int32_t count;
     int32_t capacity; /* private */
     /* Of a view: view_skips_reader() of the last commit's principal; 0:
-     * unknown. It is not stored, and no decision may depend on it. */
+     * unknown, as below OFFSETS_READER_LEVEL. */
     uint64_t reader;
 };
 
@@ -90,7 +90,7 @@ uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
                              struct uuid topic_id);
 /* Sets it. The place must have an offset. */
 void offsets_set_reader(struct offsets *offsets,
-                        const struct offset_place *place, uint64_t reader);
+                        const struct offset_place *place, uint64_t reader, struct rows *rows);
 /* Sets it from a row of view_readers. False: the group has no offset there. */
 MUST_USE bool offsets_load_reader(struct offsets *offsets, struct str group_id,
                                   struct uuid topic_id, uint64_t reader);

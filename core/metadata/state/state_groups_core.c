@@ -164,8 +164,10 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
     if (is_copied && p->finished_count > 0) {
         state_copy_queue(commit->step, &place, p);
     }
-    if (topic_is_view(topic) && !commit->is_reset && !is_copied) {
-        offsets_set_reader(offsets, &place, (uint64_t)c->reader);
+    if (topic_is_view(topic) && !commit->is_reset && !is_copied &&
+        state->schema_version >= OFFSETS_READER_LEVEL) {
+        offsets_set_reader(offsets, &place, (uint64_t)c->reader,
+                           commit->step->rows);
     }
     if (!is_copied) { /* an open transaction's offset will replace a copy */
         state_supersede(commit->step, &place);

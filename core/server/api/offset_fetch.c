@@ -188,6 +188,20 @@ static void offset_fetch_fill_group(const struct api_request *r,
     }
 }
 
+/* The request does not tell a consumer from a tool, so the rights do: a monitor
+ * may not read in the group, and an operator may alter the cluster. */
+static struct str offset_fetch_reader(const struct api_request *r,
+                                      struct str group_id)
+{
+    const struct principal *principal = api_principal(r);
+
+    return str_is_null(principal_mirror(principal)) &&
+                   authorize_permits(r, ACL_READ, ACL_GROUP, group_id) &&
+                   !authorize_permits(r, ACL_ALTER, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME))
+               ? arena_str(r->arena, principal->name)
+               : STR_NULL;
+}
+
 void handle_offset_fetch(struct api_request *r)
 {
     struct offset_fetch *f = ARENA_NEW(r->arena, struct offset_fetch);
@@ -215,6 +229,7 @@ void handle_offset_fetch(struct api_request *r)
 
         group->err = authorize(r, ACL_GROUP, group->group_id, NULL);
         if (group->err == ERR_NONE) {
+            group->reader = offset_fetch_reader(r, group->group_id);
             ask_authorize_topics(r, group->topics, group->topics_count);
         }
     }

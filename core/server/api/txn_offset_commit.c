@@ -98,6 +98,7 @@ void handle_txn_offset_commit(struct api_request *r)
                                        .instance_id = body.group_instance_id,
                                        .generation = body.generation_id};
     commit->version = r->version;
+    commit->by = api_author(r);
     commit->topics_count = body.topics_count;
     commit->topics = arena_array(r->arena, (size_t)body.topics_count,
                                  sizeof(*commit->topics));
