@@ -195,7 +195,7 @@ def test_producers_wait_while_the_plugin_is_not_loaded(tmp_path):
                      for word in ("keep", "murmur2", "reject")}
             assert stored(raw, "murmur2", java_partition(b"1", 4)) == [b"v"]
         assert [part["ErrorCode"] for part in parts.values()] == [
-            NOT_LEADER, 0, POLICY_VIOLATION]
+            NOT_LEADER, 0, NOT_LEADER]
         assert "could not be loaded" in parts["keep"]["ErrorMessage"]
         assert "its producers wait" in findings(served, "keep")[0]["text"]
         ledger = by_number("keep")

@@ -13,6 +13,7 @@
  *            [wary]           it follows a refusal
  *            [txn=1]          the serial of its open gate
  *            [kip890]         each transaction has its own epoch
+ *            [crc=5]          the checksum of its records
  *            [late]           it may be a late retry
  *            [old]            its client may skip a rejected batch
  *   closed id=7 txn=1 [epoch=0]           that gate closes; the markers' epoch
@@ -268,6 +269,7 @@ static void transcript_arrive(struct transcript *t, const char *line)
         .base_sequence = (int32_t)transcript_number(line, "seq", 0),
         .count = (int32_t)transcript_number(line, "n", 1),
         .serial = transcript_number(line, "txn", 0),
+        .records_crc = (uint32_t)transcript_number(line, "crc", 0),
         .may_retry_late = strstr(line, " late") != NULL,
         .begins_at_zero = strstr(line, " kip890") != NULL,
         .may_skip = strstr(line, " old") != NULL,
