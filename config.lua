@@ -88,8 +88,7 @@ topics = {
 }
 
 -- Serializers check or change records before they are stored. Bad records go to
--- the topic payments.dlq as they were sent: the second mask hides the email
--- from its consumers, but it is on disk there. See plugins/SERIALIZERS.md.
+-- the topic payments.dlq, with the same masks. See plugins/SERIALIZERS.md.
 -- topics.payments = {
 --   serializers = {
 --     { "json-schema", schema = { required = { "id" } },
@@ -97,9 +96,6 @@ topics = {
 --     { "redact", mask = { "email" } },
 --   },
 --   dead_letter = { retention = "30d" },
--- }
--- topics["payments.dlq"] = {
---   serializers = { { "redact", mask = { "email" }, on = "fetch" } },
 -- }
 
 -- A view is a read-only topic that shows some records and fields of another

@@ -551,13 +551,13 @@ def test_a_released_history_opens_whole_and_survives_a_rollback(new_cluster):
         node.stop()
     assert not (node.data / "history.db.damaged").exists()
 
-    # A released command cannot read the new format, and says so.
+    # A command below level 11 cannot read the new format, and says so.
     node.start()
     node.program = RELEASED
     done = node.cli("sql", "--csv",
                     f"select * from lag_history where at = {at}")
-    assert (OLD == NEW) == ("unused" in done.stdout)
-    assert (OLD == NEW) != ("no samples" in done.stderr)
+    assert (OLD >= 11) == ("unused" in done.stdout)
+    assert (OLD >= 11) != ("no samples" in done.stderr)
 
 
 @only_if(OLD >= 10)
@@ -922,6 +922,59 @@ def test_a_released_partitioner_and_view_keep_their_fields(new_cluster,
     assert "would go to another partition" in op.apply(
         config.read_text().replace('"a.b"', """'"a.b"'"""))
     assert op.run("doctor").count("misses fields") == 1
+
+
+UNSAFE = """topics = {
+  picky = { partitions = 2, partitioner = "picky" },
+  tenants = { partitions = 4, partitioner = { "tenant", pinned = { a = { 0 } } } },
+  fields = { partitions = 4, partitioner = { "by-field", field = "id" } },
+  people = { serializers = { { "redact", mask = { "email" }, on = "fetch",
+    except = { "User:pipeline:copy" } } } },
+  plain = {}, out = {} }
+views = { some = { from = "plain", select = { "id" } } }
+pipelines = { copy = { from = "people", to = "out" } }
+groups = { jobs = { queue = { backoff = "1s" } } }
+"""
+
+
+@only_if(OLD == 11)
+@pytest.mark.parametrize("count", [1, 3])
+def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
+    cluster = released(new_cluster(count))
+    (cluster.plugins / "picky.lua").write_text(
+        "return function() error('it always fails') end")
+    cluster.configure(UNSAFE, **({"peers": []} if count == 1 else {}))
+    one = cluster.start()[1]
+    one.cli("apply", "--yes")
+    stored = "select topic, stage, plugin, generation, on_error, options " \
+             "from plugin_attachments order by 1, 2"
+    before = one.sql(stored)
+
+    for node in cluster:
+        node.stop()
+        node.program = PROGRAM
+        cluster.start(node).wait_in_sync()
+    until("the level rises", lambda: stored_levels(cluster) == {NEW})
+    one.reload()
+    one.wait_says(" again: ")
+    assert one.sql(stored) == before
+    cluster.produce("picky", [b"kept"])
+    cluster.produce("fields", [None], key=b"tombstone")
+    cluster.produce("plain", [b"not JSON", b'{"id":1}'])
+    cluster.produce("people", [b'{"email":"a"}'])
+    assert values(cluster, "picky") == [b"kept"]
+    assert one.cli("consume", "some", "--to", "end").stdout == '{"id":1}\n'
+    assert one.cli("consume", "out", "--count", "1").stdout == '{"email":"a"}\n'
+
+    assert "open" in one.cli("apply", "--yes", status=1).stdout
+    config = one.folder / "config.lua"
+    config.write_text(config.read_text() + 'pipelines.copy.open = { "out" }\n')
+    planned = one.cli("plan", status=2).stdout
+    assert "keep -> reject" in planned and "From the next apply on" in planned
+    one.cli("apply", "--yes", "--allow-reveal")
+    assert "From the next apply on" not in one.cli("plan").stdout
+    assert "it always fails" in one.cli(
+        "produce", "picky", "x", status=1).stderr
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

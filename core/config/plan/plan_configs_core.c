@@ -3,6 +3,7 @@
  * Values are compared as Kafka writes them: "7d" is 604800000, and the order of
  * "compact,delete" does not matter. */
 #include "config/plan/plan_private.h"
+#include "metadata/model/letters_core.h"
 
 #include "metadata/model/label_core.h"
 #include "metadata/model/mirror_core.h"
@@ -147,8 +148,8 @@ static bool plan_is_copied_default(struct plan_work *work,
                                                 &work->defaults, work->arena));
 }
 
-/* The broker gives these configs to the dead letters that it creates. A file
- * that declares them only for a mask need not repeat the configs. */
+/* The broker gives these configs to dead letters. A file that declares their
+ * topic need not repeat the configs. */
 static bool plan_is_set_for_letters(const struct plan_work *work,
                                     const struct topic *topic,
                                     const struct topic_override *has)
@@ -158,8 +159,11 @@ static bool plan_is_set_for_letters(const struct plan_work *work,
         str_is_null(name) ? NULL
                           : topics_find(&work->input->state->topics, name);
 
-    if (owner != NULL && str_eq(has->name, STR_LIT("retention.ms"))) {
-        return lineup_sets_retention(owner->serializers, has->value);
+    if (!str_is_null(name) && str_eq(has->name, STR_LIT("retention.ms"))) {
+        return (owner != NULL &&
+                lineup_sets_retention(owner->serializers, has->value)) ||
+               letters_are_prolonged(&topic->settings,
+                                     &work->input->state->topics.defaults);
     }
     if (str_is_null(name) || !str_eq(topic->source, STR_LIT("plugin"))) {
         return false;

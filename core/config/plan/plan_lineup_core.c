@@ -2,6 +2,7 @@
  * their pattern. */
 #include "config/plan/plan_failures_core.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/letters_core.h"
 
 /* The place in now of the item that wanted->items[place] replaces; -1: none. */
 static int32_t plan_find_forerunner(const struct lineup *now,
@@ -156,6 +157,8 @@ const struct topic *plan_find_letters(const struct topics *topics,
                                       struct topic_settings *after)
 {
     const struct lineup *now = topics_find_lineup(topics, name);
+    const struct topic *owner = topics_find(topics, name);
+    int64_t kept_ms = owner == NULL ? 0 : letters_kept_ms(&owner->settings);
     int64_t wanted_ms = wanted->dead_letter_retention_ms;
     char room[TOPIC_NAME_BYTES_MAX];
     const struct topic *dlq =
@@ -166,8 +169,9 @@ const struct topic *plan_find_letters(const struct topics *topics,
         return NULL;
     }
     *after = dlq->settings;
-    after->retention_ms =
-        wanted_ms == 0 ? topics->defaults.retention_ms : wanted_ms;
+    after->retention_ms = wanted_ms == 0
+                              ? letters_retention_ms(kept_ms, &topics->defaults)
+                              : wanted_ms;
     return dlq;
 }
 

@@ -3,6 +3,8 @@
  * core/tools/job/README.md says how to add one. */
 #include "server/admin/jobs.h"
 
+#include "plugin/attach/plugin_manager.h"
+
 static void job_start_sql(struct admin_call *call)
 {
     static const struct job_kind kind = {.filters_rows = true,
@@ -344,6 +346,7 @@ static bool job_is_unmasked(const struct admin_call *call, struct str name)
         image_find_topic(controller_image(call->options->controller), name);
 
     return topic != NULL &&
+           !plugin_manager_masks_letters(call->options->plugins, topic) &&
            (topic->serializers == NULL ||
             (topic->serializers->flags & ATTACHMENT_HAS_ON_FETCH) == 0);
 }
