@@ -21,6 +21,7 @@ struct manager_entry {
     struct manager_job *job; /* the newest; NULL: none is under way */
     uint64_t index;          /* of the last change that a job was started for */
     int32_t partitions;      /* likewise */
+    uint64_t origin_index;   /* likewise; see struct plugin_set_load */
     uint64_t look;           /* the last one that found the entry */
 };
 
@@ -191,10 +192,32 @@ static void manager_loaded(struct work *work)
     plugin_set_unref(job->load.before);
     plugin_sources_unref(job->load.sources);
     lineup_unref(job->load.lineup);
+    lineup_unref(job->load.origin);
     topic_unref(job->load.topic);
     mem_free(job);
     manager->loading--;
     env_soon(manager->env, &manager->task);
+}
+
+/* topic: may be NULL. */
+static bool manager_holds_letters(const struct topic *topic)
+{
+    return topic != NULL && !topic->is_lanes &&
+           !str_is_null(topic_name_without_dlq(topic->name));
+}
+
+/* The serializers whose masks the topic inherits; NULL: none. */
+static struct lineup *manager_find_origin(const struct plugin_manager *manager,
+                                          const struct topic *topic)
+{
+    const struct state *state = controller_state(manager->options.controller);
+    struct lineup *origin =
+        manager_holds_letters(topic)
+            ? topics_find_lineup(&state->topics,
+                                 topic_name_without_dlq(topic->name))
+            : NULL;
+
+    return lineup_is_pipeline(origin) ? NULL : origin;
 }
 
 static void manager_start(struct plugin_manager *manager,
@@ -211,6 +234,7 @@ static void manager_start(struct plugin_manager *manager,
     job->load = (struct plugin_set_load){
         .topic = topic == NULL ? NULL : topic_ref(topic),
         .lineup = lineup_ref(lineup),
+        .origin = lineup_ref(manager_find_origin(manager, topic)),
         .sources = sources == NULL ? NULL : plugin_sources_ref(sources),
         .before = plugin_set_ref(entry->set),
         .errors = options->errors,
@@ -231,7 +255,8 @@ static void manager_look_at(struct plugin_manager *manager, struct topic *topic,
     struct uuid id = topic == NULL ? PLUGIN_SET_OF_GROUPS : topic->id;
     struct manager_entry *entry = map_find(&manager->entries, manager_key(&id));
     int32_t partitions = topic == NULL ? 0 : topic->partitions_count;
-    uint64_t index = lineup_index(lineup);
+    uint64_t origin_index = lineup_index(manager_find_origin(manager, topic));
+    uint64_t index = MAX(lineup_index(lineup), origin_index);
 
     if (topic != NULL && topic->partitioner != NULL) {
         index = MAX(index, topic->partitioner->index);
@@ -250,6 +275,13 @@ static void manager_look_at(struct plugin_manager *manager, struct topic *topic,
         entry->partitions = partitions;
         manager_start(manager, entry, topic, lineup);
     }
+    /* plugin_set_fits() cannot see that inherited masks are outdated. */
+    if (entry->origin_index != origin_index && entry->job != NULL) {
+        entry->origin_index = origin_index;
+        plugin_set_unref(entry->set);
+        entry->set = NULL;
+        manager->must_publish = true;
+    }
 }
 
 static void manager_look(struct plugin_manager *manager)
@@ -262,7 +294,7 @@ static void manager_look(struct plugin_manager *manager)
     manager->must_look = false;
     manager->looks++;
     while (topics_next(&state->topics, &at, &topic)) {
-        if (topic_has_plugins(topic)) {
+        if (topic_has_plugins(topic) || manager_holds_letters(topic)) {
             manager_look_at(manager, topic, topic->serializers);
         }
     }
@@ -333,7 +365,8 @@ static void manager_on_applied(struct controller_watch *watch,
     const struct topic *after = result->topic_after;
 
     if (result->err == ERR_NONE &&
-        (result->type == COMMAND_SET_LINEUP ||
+        (result->type == COMMAND_SET_LINEUP || manager_holds_letters(before) ||
+         manager_holds_letters(after) ||
          (before != NULL && topic_has_plugins(before)) ||
          (after != NULL && topic_has_plugins(after)))) {
         manager_on_change(watch);
@@ -356,19 +389,28 @@ plugin_manager_open(const struct plugin_manager_options *options)
     return manager;
 }
 
+/* set: may be NULL. */
+static bool manager_has_failed(const struct plugin_set *set)
+{
+    const struct runner *runner;
+    int32_t place = 0;
+
+    while ((runner = plugin_set_next(set, &place)) != NULL) {
+        if (runner_program(runner) == NULL) {
+            return true;
+        }
+    }
+    return set != NULL && manager_has_failed(set->masks);
+}
+
 void plugin_manager_retry(struct plugin_manager *manager)
 {
     struct manager_entry *entry;
     size_t at = 0;
 
     while ((entry = manager_next(manager, &at)) != NULL) {
-        const struct runner *runner;
-        int32_t place = 0;
-
-        while ((runner = plugin_set_next(entry->set, &place)) != NULL) {
-            if (runner_program(runner) == NULL) {
-                entry->index = 0;
-            }
+        if (manager_has_failed(entry->set)) {
+            entry->index = 0;
         }
     }
 }
@@ -436,6 +478,28 @@ struct plugin_set *plugin_manager_find(const struct plugin_manager *manager,
                                    sizeof(list->rows[0]), manager_compare);
 
     return row == NULL ? NULL : plugin_set_ref(row->set);
+}
+
+bool plugin_manager_masks_letters(const struct plugin_manager *manager,
+                                  const struct topic *topic)
+{
+    struct plugin_set *set;
+    bool has_masks;
+
+    if (!manager_holds_letters(topic)) {
+        return false;
+    }
+    set = plugin_manager_find(manager, topic->id);
+    has_masks = set == NULL || set->masks != NULL;
+    plugin_set_unref(set);
+    return has_masks;
+}
+
+bool plugin_manager_changes_reads(const struct plugin_manager *manager,
+                                  const struct topic *topic)
+{
+    return lineup_changes_reads(topic->serializers) ||
+           plugin_manager_masks_letters(manager, topic);
 }
 
 struct runner *plugin_manager_find_router(const struct plugin_manager *manager,

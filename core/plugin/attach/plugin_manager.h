@@ -50,6 +50,13 @@ plugin_manager_options(const struct plugin_manager *manager);
 /* Any loop. Gives a reference; NULL: the topic has no loaded plugins. */
 struct plugin_set *plugin_manager_find(const struct plugin_manager *manager,
                                        struct uuid topic_id);
+/* Any loop. Whether it is a TOPIC.dlq that inherits masks, or may do so once
+ * its set is loaded. */
+bool plugin_manager_masks_letters(const struct plugin_manager *manager,
+                                  const struct topic *topic);
+/* Any loop. Whether readers may get other records than the log holds. */
+bool plugin_manager_changes_reads(const struct plugin_manager *manager,
+                                  const struct topic *topic);
 /* Any loop. Gives a reference to the runner of a queue's router. NULL: it is
  * still being loaded. */
 struct runner *plugin_manager_find_router(const struct plugin_manager *manager,

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "plugin/host/traits_core.h"
 
 static int32_t plugin_set_places(const struct lineup *lineup)
 {
@@ -44,6 +45,7 @@ void plugin_set_unref(struct plugin_set *set)
     while ((runner = plugin_set_next(set, &at)) != NULL) {
         runner_unref(runner);
     }
+    plugin_set_unref(set->masks);
     lineup_unref(set->lineup);
     mem_free(set);
 }
@@ -150,6 +152,9 @@ plugin_set_load_program(const struct plugin_set_load *load,
     if (load->topic != NULL && attachment_is_partitioner(a->stage)) {
         spec.partitions = load->topic->active_count;
     }
+    if (load->is_of_masks) {
+        spec.topic = load->lineup->topic;
+    }
     runner_specify(a->stage, load->memory_bytes, &spec);
     if (runner_load_program(source->files, source->files_count, spec, &program,
                             why) != ERR_NONE) {
@@ -196,6 +201,40 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
     return runner_new(&spec);
 }
 
+/* Only a plugin that declares `hides` is a mask on produce. NULL: no masks. */
+static struct plugin_set *plugin_set_load_masks(struct plugin_set_load load)
+{
+    struct attachment items[LINEUP_SERIALIZERS_MAX];
+    struct lineup masks = {.topic = load.origin->topic, .items = items};
+    struct plugin_set *set;
+
+    for (int32_t i = 0; i < load.origin->count; i++) {
+        struct attachment a = load.origin->items[i];
+
+        if (!traits_of_stored(&a, load.sources).hides) {
+            a.flags &= ~ATTACHMENT_RUNS_ON_PRODUCE;
+        }
+        if (a.mode == ATTACHMENT_LIVE &&
+            (a.flags & (ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH))) {
+            items[masks.count++] = a;
+        }
+    }
+    if (masks.count == 0) {
+        return NULL;
+    }
+    load.lineup = lineup_new(&masks);
+    load.before = load.before == NULL ? NULL : load.before->masks;
+    load.is_of_masks = true;
+    set = plugin_set_new(load.topic->id, load.lineup);
+    set->partitions = load.topic->partitions_count;
+    for (int32_t i = 0; i < masks.count; i++) {
+        set->items[i] =
+            plugin_set_load_runner(&load, set, &load.lineup->items[i]);
+    }
+    lineup_unref(load.lineup);
+    return set;
+}
+
 struct plugin_set *plugin_set_load(const struct plugin_set_load *load)
 {
     const struct topic *topic = load->topic;
@@ -204,6 +243,14 @@ struct plugin_set *plugin_set_load(const struct plugin_set_load *load)
     const struct attachment *a;
 
     set->partitions = topic == NULL ? 0 : topic->partitions_count;
+    if (topic != NULL && set->lineup == NULL &&
+        !str_is_null(topic_name_without_dlq(topic->name))) {
+        /* Its readers take the topic's name from there. */
+        set->lineup = lineup_new(&(struct lineup){.topic = topic->name});
+    }
+    if (topic != NULL && load->origin != NULL) {
+        set->masks = plugin_set_load_masks(*load);
+    }
     if (topic != NULL && topic_has_partitioner(topic)) {
         set->partitioner =
             plugin_set_load_runner(load, set, topic->partitioner);

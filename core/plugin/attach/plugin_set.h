@@ -19,6 +19,9 @@ struct plugin_set {
      * attachment has no plugin. Items encode, codecs decode. */
     struct runner **items;
     struct runner **codecs; /* directly behind items */
+    /* Of TOPIC.dlq: its own copies of the masks of TOPIC; NULL: there are none.
+     * plugin_set_next() leaves them out. */
+    struct plugin_set *masks;
 };
 
 #define PLUGIN_SET_OF_GROUPS ((struct uuid){0})
@@ -37,6 +40,8 @@ bool plugin_set_fits(const struct plugin_set *set, const struct topic *topic);
 struct plugin_set_load {
     struct topic *topic; /* NULL: the set of the groups */
     struct lineup *lineup;
+    struct lineup *origin; /* of TOPIC.dlq: the serializers of TOPIC; or NULL */
+    bool is_of_masks;      /* private */
     struct plugin_sources *sources;
     struct plugin_set
         *before; /* its unchanged runners are shared; may be NULL */
