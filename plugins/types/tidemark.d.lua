@@ -227,6 +227,8 @@
 ---@field epoch integer
 ---join, leave, subscription, metadata or reload.
 ---@field reason string
+---Whether the members have chosen `range`.
+---@field wants_range boolean
 ---Sorted by id.
 ---@field members tidemark.Member[]
 

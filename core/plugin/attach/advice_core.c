@@ -49,7 +49,7 @@ static bool advice_is_bare(const struct attachment *plugin)
 {
     return str_eq(plugin->options, STR_LIT("{}")) &&
            str_eq(plugin->keep, STR_LIT("{}")) &&
-           plugin->on_error == ATTACHMENT_KEEP &&
+           plugin->on_error == ATTACHMENT_REJECT &&
            plugin->apply_to == ATTACHMENT_ALL &&
            !attachment_matches(STR_LIT("inline:*"), plugin->plugin);
 }

@@ -169,7 +169,7 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
 {
     static const char *const outcomes[] = {
         [ATTACHMENT_PARTITIONER] =
-            "its on_error applies, where \"keep\" makes producers wait",
+            "its producers wait, unless on_error gives records another place",
         [ATTACHMENT_SERIALIZER] = "no record passes its check",
         [ATTACHMENT_ASSIGNOR] = "the members assign partitions themselves",
         [ATTACHMENT_ROUTER] = "its queues wait",

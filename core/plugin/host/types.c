@@ -102,6 +102,7 @@ static const struct plugin_record_field types_group[] = {
     {"protocol", "\"classic\"|\"consumer\"", "The group protocol."},
     {"epoch", "integer", "The generation or group epoch that the plan is for."},
     {"reason", "string", "join, leave, subscription, metadata or reload."},
+    {"wants_range", "boolean", "Whether the members have chosen `range`."},
     {"members", "tidemark.Member[]", "Sorted by id."},
     {NULL, NULL, NULL},
 };

@@ -181,7 +181,8 @@ static const char *problems_absence_effect(const struct attachment *a)
         return "; its readers wait meanwhile";
     }
     return a->stage == ATTACHMENT_PARTITIONER && a->mode == ATTACHMENT_LIVE &&
-                   a->on_error == ATTACHMENT_KEEP
+                   (a->on_error == ATTACHMENT_KEEP ||
+                    a->on_error == ATTACHMENT_REJECT)
                ? "; its producers wait meanwhile"
                : "";
 }

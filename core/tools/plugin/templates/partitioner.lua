@@ -35,9 +35,9 @@ return {
   -- Runs for each record. all: the partitions of the topic, { 0, 1, 2, ... }.
   -- Returns one of them, or nil: the record stays where its client sent it.
   partition = function(_key, all, _available, record)
-    local value = record:json(field) -- nil where there is no such field
+    local value, why = record:json(field) -- nil where there is no such field
     if type(value) ~= "string" then
-      return nil
+      return nil, why -- with a reason, as for broken JSON, the record fails
     end
     -- The hash that Kafka's clients use: a number from 0 to #all - 1. Lists of
     -- Lua begin at 1.

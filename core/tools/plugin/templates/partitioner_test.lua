@@ -10,7 +10,7 @@ t.test("records of one country go together", function()
 end)
 
 t.test("a record without a country stays where it is", function()
-  t.eq(p:partition(t.record { value = "not JSON" }, 12), nil)
+  t.eq(p:partition(t.record { json = { city = "Bonn" } }, 12), nil)
 end)
 
 t.test("another field can be chosen", function()
