@@ -7,9 +7,9 @@
 
 #include <stdio.h>
 
-/* Prints settings->warnings, and a line for each topic whose masked fields are
- * readable in its dead letters, or whose min.insync.replicas exceeds its
- * replicas. state: of the cluster; NULL: not known. */
+/* Prints settings->warnings, and a line for each topic whose dead letters have
+ * two retentions, or whose min.insync.replicas exceeds its replicas.
+ * state: of the cluster; NULL: not known. */
 void settings_warn(const struct settings *settings, const struct state *state,
                    FILE *out);
 
