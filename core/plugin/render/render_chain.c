@@ -2,6 +2,75 @@
 #include "plugin/render/render_chain.h"
 
 #include "plugin/attach/policy.h"
+#include "plugin/letter/letter_masks.h"
+#include "plugin/render/render_batch.h"
+
+/* out: a sealed batch without compression; null: no letter has changed. */
+static enum err render_chain_mask_all(struct letter_masks *masks,
+                                      struct str payload, struct arena *arena,
+                                      struct str *out)
+{
+    const struct batch_header *header = masks->header;
+    struct batch_builder builder;
+    struct record_iter iter;
+    struct record stored;
+    bool is_changed = false;
+    int32_t last = -1;
+
+    chain_begin_batch(header, payload.len, arena, &builder);
+    record_iter_init(&iter, header, payload);
+    while (record_iter_next(&iter, &stored)) {
+        struct record letter = stored;
+        struct arena scratch = {0};
+
+        if (stored.offset_delta <= last) {
+            return ERR_CORRUPT;
+        }
+        last = stored.offset_delta;
+        letter_masks_apply(masks, &letter, &scratch);
+        is_changed |= letter_masks_differ(&stored, &letter);
+        chain_add_record(&builder, header, &letter, last);
+        arena_reset(&scratch);
+    }
+    if (record_iter_finish(&iter) || last > header->last_offset_delta) {
+        return ERR_CORRUPT;
+    }
+    builder.last_offset_delta = header->last_offset_delta;
+    *out = STR_NULL;
+    return is_changed ? batch_builder_finish(&builder, out) : ERR_NONE;
+}
+
+enum err render_chain_mask(struct render_chain *chain, struct str *batch,
+                           struct batch_header *header, struct arena *arena)
+{
+    struct chain_input input = {.header = header};
+    struct letter_masks masks;
+    struct str plain = STR_NULL;
+    enum err err;
+
+    if (chain->plugins == NULL || chain->plugins->masks == NULL) {
+        return ERR_NONE;
+    }
+    masks = (struct letter_masks){.context = *chain->context,
+                                  .header = header,
+                                  .partition = chain->partition,
+                                  .thread = chain->thread,
+                                  .now_ms = chain->now_ms,
+                                  .keeps_unreadable = chain->keeps_unreadable};
+    letter_masks_enter(&masks, chain->plugins->masks);
+    chain->absent = masks.absent;
+    err = str_is_null(masks.absent) ? render_batch_unpack(*batch, &input, arena)
+                                    : ERR_POLICY_VIOLATION;
+    err =
+        err ? err : render_chain_mask_all(&masks, input.payload, arena, &plain);
+    letter_masks_leave(&masks);
+    if (err || str_is_null(plain)) {
+        return err;
+    }
+    err = render_batch_pack(plain, header->attributes & BATCH_CODEC_MASK, arena,
+                            batch);
+    return err ? err : batch_header_parse(batch->ptr, batch->len, header);
+}
 
 static void render_chain_add(struct render_chain *chain, struct runner *runner,
                              enum plugin_hook hook)

@@ -17,7 +17,8 @@ struct render_chain {
     unsigned thread; /* as in struct runner_call */
     bool runs_shadows;
     bool only_decodes;
-    bool may_hide; /* they are the serializers of a view */
+    bool may_hide;         /* they are the serializers of a view */
+    bool keeps_unreadable; /* as in struct letter_masks */
     /* Out. */
     struct chain_member members[RENDER_CHAIN_MAX];
     int32_t count;
@@ -28,6 +29,14 @@ struct render_chain {
     struct runner_call calls[RENDER_CHAIN_MAX];
 };
 
+/* Runs the masks that TOPIC.dlq inherits, before its own plugins. If they
+ * change a letter, it replaces the batch and its header; the batch is in the
+ * arena. Errors: ERR_POLICY_VIOLATION (see chain->absent), ERR_TOO_LARGE, and
+ * those of render_batch_unpack(). */
+MUST_USE enum err render_chain_mask(struct render_chain *chain,
+                                    struct str *batch,
+                                    struct batch_header *header,
+                                    struct arena *arena);
 /* Lists the members for a batch, with this thread's Lua states.
  * render_chain_leave() must follow. */
 void render_chain_enter(struct render_chain *chain,

@@ -4,7 +4,6 @@
 #include "base/jsonscan.h"
 #include "base/registry.h"
 #include "plugin/host/hiding_core.h"
-#include "wire/writer.h"
 
 const char *const replay_verdict_names[REPLAY_VERDICTS] = {"plain", "stored",
                                                            "denied", "exposed"};
@@ -130,31 +129,6 @@ bool replay_covers(const struct lineup *serializers,
         }
     }
     return replay_covers_fields(serializers, mask, sources);
-}
-
-struct str replay_list_fields(const struct lineup *serializers,
-                              const struct plugin_sources *sources,
-                              struct arena *arena)
-{
-    struct hidings all = {0};
-    struct writer out;
-
-    for (int32_t s = 0; s < lineup_count(serializers); s++) {
-        if (serializers->items[s].mode == ATTACHMENT_LIVE) {
-            (void)replay_add_fields(&all, &serializers->items[s], sources,
-                                    arena);
-        }
-    }
-    writer_init(&out, arena, 1);
-    for (size_t i = 0; i < all.count; i++) {
-        struct str field = all.items[i].field;
-
-        if (field.len > 0) {
-            writer_raw(&out, ",", writer_total(&out) > 0 ? 1 : 0);
-            writer_raw(&out, field.ptr, field.len);
-        }
-    }
-    return writer_output(&out);
 }
 
 /* --- fixes --- */

@@ -5,11 +5,12 @@
 #define RENDER_REPLAY_CORE_H
 
 #include "metadata/model/lineup_core.h"
+#include "wire/own_clients.h"
 
 struct plugin_sources;
 
 /* Client ids that begin with this ask for verdicts. That gives no right. */
-#define REPLAY_CLIENT "tidemark-replay-stored-"
+#define REPLAY_CLIENT OWN_CLIENT_REPLAY "stored-"
 
 /* The notes, which follow "tidemark.dlq." in the name of a header. */
 #define REPLAY_NOTE_PLUGIN  "mask.plugin"
@@ -17,8 +18,11 @@ struct plugin_sources;
 /* With REPLAY_STORED: the masked value. Absent if that is null, or if the mask
  * changes other headers than the reason. */
 #define REPLAY_NOTE_VALUE "mask.value"
-/* Present if no mask changes the letter for the caller. */
+/* Present if the letter has no masked form for the caller: no mask changes it,
+ * or with REPLAY_STORED no mask can read it. */
 #define REPLAY_NOTE_EXEMPT "mask.exempt"
+/* Present if the topic may mask the masked form again, as a hash does. */
+#define REPLAY_NOTE_HASHES "mask.hashes"
 
 enum replay_verdict {
     REPLAY_PLAIN,   /* no mask changes the letter; it gets no notes */
@@ -32,7 +36,7 @@ extern const char *const replay_verdict_names[REPLAY_VERDICTS];
 
 struct replay_facts {
     bool may_read_stored; /* the caller has alter on the cluster, as for SQL */
-    bool is_covered;      /* replay_covers() each mask of the letters */
+    bool is_covered;      /* replay_covers() each mask of TOPIC.dlq itself */
     bool is_masked_for_caller;
     bool is_masked_for_others; /* for a reader that no mask exempts */
 };
@@ -45,14 +49,6 @@ enum replay_verdict replay_decide(struct replay_facts facts);
 bool replay_covers(const struct lineup *serializers,
                    const struct attachment *mask,
                    const struct plugin_sources *sources);
-
-/* A read-only config of topics, with the text of replay_list_fields(). */
-#define REPLAY_CONFIG_FIELDS "tidemark.masked.fields"
-
-/* The paths that live serializers declare as hidden, with commas between. */
-struct str replay_list_fields(const struct lineup *serializers,
-                              const struct plugin_sources *sources,
-                              struct arena *arena);
 
 /* A value with and without its hidden fields. */
 struct replay_pair {

@@ -96,7 +96,7 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
                         ? "see `tidemark plugin errors`"
                         : tally->failure.ptr;
     runner_leave(chain->runners[at], call);
-    if (!sift->is_retry) {
+    if (!sift->is_retry && !sift->asker->is_dry) {
         sift_count(chain->runners[at], tally);
     }
     if (!member->is_shadow) {
@@ -119,7 +119,7 @@ enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
     refusal_blame(&sift->job->refusal, &sift->job->arena, index, text.text);
     /* Many clients do not show the text. The runner has logged failures. */
     if (sift->job->refusal.errors_count == 1 && !verdict->is_failure &&
-        !sift_is_by_pipeline(sift) &&
+        !sift_is_by_pipeline(sift) && !sift->asker->is_dry &&
         runner_may_log(runner, sift->job->now_ms)) {
         trace(TRACE_WARN, "%s: a batch of client \"%.*s\" was %s",
               sift->job->topic->name.ptr,

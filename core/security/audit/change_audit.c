@@ -419,6 +419,11 @@ static void change_note_cluster(struct change_note *note,
         change_note(note, ACL_ALTER, ACL_TOPIC, c->accept_losses.topic,
                     STR_LIT("accept lost work"));
         break;
+    case COMMAND_REOPEN_JOBS:
+        change_note(note, ACL_READ, ACL_GROUP, c->reopen_jobs.group_id,
+                    arena_printf(&note->arena, "reopen %d dead jobs",
+                                 (int)c->reopen_jobs.offsets_count));
+        break;
     case COMMAND_LOSE_OBJECTS:
         change_note_lost(note, &c->lose_objects);
         break;

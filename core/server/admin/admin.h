@@ -203,6 +203,7 @@ struct admin_verb {
 /* Verbs of one file, up to one without a name. */
 extern const struct admin_verb admin_help_verbs[];
 extern const struct admin_verb admin_alert_verbs[];
+extern const struct admin_verb admin_queue_verbs[];
 extern const struct admin_verb admin_plugin_verbs[];
 extern const struct admin_verb admin_steps_verbs[];
 extern const struct admin_verb admin_policy_verbs[];

@@ -18,6 +18,7 @@
 #include "server/api/client_quota.h"
 #include "plugin/attach/plugin_manager.h"
 #include "server/api/produce_limit.h"
+#include "wire/own_clients.h"
 #include <inttypes.h>
 
 /* What a compressed batch may unpack to, so many times max.message.bytes and
@@ -120,6 +121,14 @@ produce_gate_request(const struct produce_part *part)
     return produce_is_transactional(part) ? part->produce->gate_request : NULL;
 }
 
+/* Whether it is the dry run of a replay, which stores nothing. */
+static bool produce_is_dry(const struct produce *p)
+{
+    return p->body.acks == OWN_CLIENT_DRY_ACKS &&
+           str_is_null(p->body.transactional_id) &&
+           attachment_matches(STR_LIT(OWN_CLIENT_REPLAY "*"), p->r->client_id);
+}
+
 /* The batch goes straight to the partition's log. */
 static void produce_take_replica(struct produce_part *part,
                                  struct replica *replica)
@@ -165,6 +174,7 @@ static void produce_take_lane(struct produce_part *part,
                                                    settings->segment_bytes)},
         .rules = *rules,
         .needs_check = part->lane->needs_check,
+        .is_dry = produce_is_dry(part->produce),
         .may_retry_late = produce_may_retry_late(r),
         .gate_request = produce_gate_request(part),
         .context = api_plugin_context(r, found->topic->name),
@@ -221,7 +231,7 @@ static enum err produce_check_part(struct produce *p,
     struct validate_rules rules;
     enum err err;
 
-    if (p->body.acks < -1 || p->body.acks > 1) {
+    if ((p->body.acks < -1 || p->body.acks > 1) && !produce_is_dry(p)) {
         return ERR_INVALID_REQUIRED_ACKS;
     }
     if (!named->by_id && topic_name_is_reserved(named->name)) {
@@ -434,7 +444,8 @@ static enum flow_verdict produce_append(struct flow *flow)
     for (uint32_t i = 0; i < p->part_count; i++) {
         struct produce_part *part = &p->parts[i];
 
-        if (part->err != ERR_NONE) {
+        if (part->err != ERR_NONE ||
+            (part->lane == NULL && produce_is_dry(p))) {
             continue;
         }
         p->pending++;

@@ -2,7 +2,6 @@
 #include "server/api/view_configs.h"
 
 #include "metadata/model/pipeline_core.h"
-#include "plugin/render/replay_core.h"
 #include "server/api/authorize.h"
 #include "base/memtext.h"
 
@@ -163,16 +162,6 @@ struct topic_override view_configs_find(struct view_configs *configs,
             return (struct topic_override){
                 pipelines,
                 view_configs_bound(view_configs_pipelines(configs->r, topic))};
-        }
-        if (ask->names_count == 1 &&
-            str_eq(ask->names[i], STR_LIT(REPLAY_CONFIG_FIELDS))) {
-            const struct image *image =
-                controller_image(configs->r->api->options.controller);
-
-            return (struct topic_override){
-                STR_LIT(REPLAY_CONFIG_FIELDS),
-                view_configs_bound(replay_list_fields(
-                    topic->serializers, image->plugins, configs->r->arena))};
         }
     }
     return (struct topic_override){0};

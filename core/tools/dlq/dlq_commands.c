@@ -27,10 +27,11 @@ static const struct args_option dlq_replay_options[] = {
     {"fix", "PLUGIN",
      "a serializer whose on_produce() repairs or drops\neach record first"},
     {"option", "NAME=VALUE", "an option of that plugin; may be repeated"},
-    {"dry-run", NULL, "only show what would be sent"},
+    {"dry-run", NULL, "ask the topic's plugins, but change nothing"},
     {"force", NULL,
      "on a compacted topic, also send letters that could\noverwrite a later "
-     "record of their key; if a mask stops a\nletter, send it as you read it"},
+     "record of their key; if a mask stops a\nletter, send it as you read it; "
+     "append jobs that\nother readers would get twice"},
     {"drop-held", NULL, "discard such letters instead of holding them back"},
     DLQ_SINCE,
     {"compression", "CODEC", "none (default), gzip, snappy, lz4 or zstd"},
@@ -73,8 +74,10 @@ static const struct args_command dlq_table[] = {
      .operands_max = 1,
      .about = "Sends dead letters to their topic again. They pass through the "
               "topic's plugins.\n"
-              "Records that fail again wait for the next replay, and the exit "
-              "code is 1.\n\n"
+              "Letters that fail again wait unchanged, and the exit code is "
+              "1. The dead jobs\n"
+              "of a queue are reopened in that queue, so no other reader gets "
+              "them twice.\n\n"
               "On a compacted topic, a letter is held back if its key has a "
               "later record or\n"
               "may have been deleted since. It waits too, and the exit code is "

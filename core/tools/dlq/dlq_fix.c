@@ -12,11 +12,10 @@ enum { DLQ_FIX_BYTES_MAX = 256 << 20 }; /* the broker checks the real limit */
 
 const char *dlq_fate_name(enum dlq_fate fate)
 {
-    static const char *const names[DLQ_FATES] = {[DLQ_SEND] = "send",
-                                                 [DLQ_DROP] = "drop",
-                                                 [DLQ_FAIL] = "fail",
-                                                 [DLQ_HOLD] = "hold",
-                                                 [DLQ_DISCARD] = "discard"};
+    static const char *const names[DLQ_FATES] = {
+        [DLQ_SEND] = "send", [DLQ_REOPEN] = "reopen",
+        [DLQ_DROP] = "drop", [DLQ_FAIL] = "fail",
+        [DLQ_HOLD] = "hold", [DLQ_DISCARD] = "discard"};
 
     return names[fate];
 }
@@ -81,7 +80,6 @@ bool dlq_fix_open_sent(struct dlq_fix *fix, struct cli *cli,
 void dlq_fix_close(struct dlq_fix *fix)
 {
     plugin_close(fix->predictor);
-    masker_fini(&fix->masker);
     kit_free(&fix->kit);
 }
 

@@ -7,7 +7,6 @@
 #include "tools/cli/cli.h"
 #include "tools/plugin/kit.h"
 #include "tools/client/receiver.h"
-#include "plugin/format/masker.h"
 #include "tools/cli/cli_schemas.h"
 
 /* Zero changes no record. */
@@ -16,12 +15,12 @@ struct dlq_fix {
     struct plugin *predictor; /* a second instance, for dlq_fix_predict() */
     struct str topic;
     struct schema_lookup schemas; /* the verb begins and ends it */
-    struct masker masker;
 };
 
 enum dlq_fate {
     DLQ_SEND,
-    DLQ_DROP, /* by the fix */
+    DLQ_REOPEN, /* a job goes back to its queue, and nothing is sent */
+    DLQ_DROP,   /* by the fix */
     DLQ_FAIL,
     DLQ_HOLD,    /* it could overwrite a later record, so it waits on */
     DLQ_DISCARD, /* the same with --drop-held */
@@ -31,7 +30,7 @@ enum dlq_fate {
 struct dlq_fixed {
     enum dlq_fate fate;
     struct batch_record record; /* without the broker's notes */
-    struct str reason;          /* null for DLQ_SEND */
+    struct str reason;          /* null for DLQ_SEND and DLQ_REOPEN */
     bool is_overrun;            /* the fix ran out of time or memory */
 };
 

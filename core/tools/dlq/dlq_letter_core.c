@@ -1,6 +1,8 @@
 /* dlq_letter_core.c - reads, strips and renews the notes of a dead letter. */
 #include "tools/dlq/dlq_letter_core.h"
 
+#include "plugin/host/reason_core.h"
+#include "wire/own_clients.h"
 #include <inttypes.h>
 
 #define DLQ_NOTE "tidemark.dlq."
@@ -90,18 +92,27 @@ bool dlq_letter_is_withheld(const struct record *record)
             last = header.key;
         }
     }
-    return str_is_null(record->value) && str_eq(last, STR_LIT("tidemark.mark"));
+    return reason_is_withheld(record) ||
+           (str_is_null(record->value) &&
+            str_eq(last, STR_LIT("tidemark.mark")));
+}
+
+struct dlq_job_place dlq_letter_job(const struct record *record)
+{
+    return (struct dlq_job_place){
+        .group = dlq_letter_note(record, "errors.group"),
+        .topic = dlq_letter_note(record, "errors.topic"),
+        .partition = (int32_t)dlq_letter_number(record, "errors.partition", -1),
+        .offset = dlq_letter_number(record, "errors.offset", -1)};
 }
 
 static bool dlq_letter_is_returned(const struct record *record)
 {
     struct str client = dlq_letter_note(record, "client_id");
-    size_t len = sizeof(DLQ_REPLAY_CLIENT) - 1;
 
     return !str_is_null(dlq_letter_note(record, "first_at")) ||
            str_eq(dlq_letter_note(record, "stage"), STR_LIT("replay")) ||
-           (client.len > len &&
-            memcmp(client.ptr, DLQ_REPLAY_CLIENT, len) == 0);
+           dlq_letter_behind(client, STR_LIT(OWN_CLIENT_REPLAY)).len > 0;
 }
 
 struct dlq_origin dlq_letter_origin(const struct record *record,
@@ -178,6 +189,19 @@ struct batch_record dlq_letter_strip(const struct record *record,
 
     dlq_letter_copy(record, dlq_letter_is_note, arena, &out);
     return out;
+}
+
+bool dlq_letter_has_same_key_and_headers(const struct batch_record *a,
+                                         const struct batch_record *b)
+{
+    bool is_same =
+        str_eq(a->key, b->key) && a->headers_count == b->headers_count;
+
+    for (int32_t i = 0; is_same && i < a->headers_count; i++) {
+        is_same = str_eq(a->headers[i].key, b->headers[i].key) &&
+                  str_eq(a->headers[i].value, b->headers[i].value);
+    }
+    return is_same;
 }
 
 struct batch_record dlq_letter_renew(const struct record *record,

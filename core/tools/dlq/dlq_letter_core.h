@@ -6,9 +6,6 @@
 #include "base/uuid.h"
 #include "wire/batch.h"
 
-/* The client ids of replays begin with this. */
-#define DLQ_REPLAY_CLIENT "tidemark-replay-"
-
 /* The value of a note such as "reason"; null: it has none. Headers before the
  * last note "topic" are the client's, and do not count. */
 struct str dlq_letter_note(const struct record *record, const char *name);
@@ -19,6 +16,16 @@ int64_t dlq_letter_time(const struct record *record, int64_t timestamp);
 int64_t dlq_letter_timestamp(const struct record *record, int64_t stored);
 /* Whether a serializer has withheld a record's value from the reader. */
 bool dlq_letter_is_withheld(const struct record *record);
+
+/* The job of a queue that a letter is about. It borrows from the letter. */
+struct dlq_job_place {
+    struct str group; /* empty: no queue has written the letter */
+    struct str topic; /* or the view that the group reads */
+    int32_t partition;
+    int64_t offset;
+};
+
+struct dlq_job_place dlq_letter_job(const struct record *record);
 
 /* The place of a dead letter among the records of its topic. */
 struct dlq_origin {
@@ -39,6 +46,10 @@ struct dlq_origin dlq_letter_origin(const struct record *record,
 /* A copy without the notes, in the arena. */
 struct batch_record dlq_letter_strip(const struct record *record,
                                      int64_t timestamp, struct arena *arena);
+
+/* Both records have their headers as lists. */
+bool dlq_letter_has_same_key_and_headers(const struct batch_record *a,
+                                         const struct batch_record *b);
 
 struct dlq_renewal {
     int64_t timestamp; /* the client's */

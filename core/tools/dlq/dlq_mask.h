@@ -6,12 +6,6 @@
 #include "plugin/render/replay_core.h"
 #include "tools/dlq/dlq_replay.h"
 
-enum replay_verdict dlq_mask_verdict(const struct record *letter);
-
-/* A client without a login may not read stored letters, but its user may have
- * the broker's admin.sock. Tries once to read through that from now on. */
-bool dlq_mask_use_socket(struct dlq_replay *replay);
-
 /* Checks that the item loses no data to a mask, and exposes none. With --force
  * it may replace item->fixed by its masked form, in the arena.
  * Errors: ERR_INVALID (the replay must stop before this letter). */

@@ -1,27 +1,16 @@
-/* dlq_readers.h - the other readers that get a queue's replayed jobs.
+/* dlq_readers.h - finds a reader that would get an appended job twice.
  *
  * Unlike a record that a serializer has set aside, a job was in its topic
- * before. So the topic's other readers get it twice. */
+ * before. */
 #ifndef DLQ_DLQ_READERS_H
 #define DLQ_DLQ_READERS_H
 
 #include "tools/dlq/dlq_topic.h"
 
-/* Zero is valid. Its texts are in the arena of the struct dlq_topic. */
-struct dlq_readers {
-    int64_t jobs;
-    struct str owner; /* the group of all these jobs; null: there are several */
-    struct str *groups; /* sorted */
-    int32_t groups_count;
-    bool is_incomplete; /* a broker has not answered */
-};
-
-/* Counts a letter that is sent, if a queue wrote it. */
-void dlq_readers_note(struct dlq_readers *readers, struct dlq_topic *dlq,
-                      const struct record *letter);
-/* If there are jobs, finds the groups and pipelines that read the topic or
- * its views, as far as the caller may describe them. */
-void dlq_readers_ask(struct dlq_readers *readers, struct dlq_topic *dlq);
-void dlq_readers_print(const struct dlq_readers *readers, bool is_dry);
+/* Finds a group or pipeline beside `owner` that reads the topic or its views,
+ * as far as the caller may describe them. out: its group id, in the arena of
+ * `dlq`; null: there is none. Errors: a broker has not listed its groups. */
+MUST_USE enum err dlq_readers_find(struct dlq_topic *dlq, struct str owner,
+                                   struct str *out, struct why *why);
 
 #endif

@@ -1,19 +1,19 @@
 /* dlq_replay.c - sends the waiting dead letters to their topic again.
  *
  * A round gathers dead letters of one partition, holds back those that could
- * overwrite a later record, sends the others, puts the held and the failed ones
- * back, and commits the ledger. The broker acknowledges records that it
- * sets aside again; they are counted at the end, by this run's client id. */
+ * overwrite a later record, reopens the jobs of queues, sends the others, puts
+ * the held and the failed ones back, and commits the ledger. The broker sets no
+ * record of a replay aside, but rejects it. */
 #include "tools/dlq/dlq_replay.h"
 
 #include "base/mem.h"
 #include "io/loop/cluster_time.h"
 #include "tools/cli/cli_private.h"
 #include "tools/dlq/dlq_hold.h"
+#include "tools/dlq/dlq_jobs.h"
 #include "tools/dlq/dlq_letter_core.h"
 #include "tools/dlq/dlq_mask.h"
 #include "tools/client/client_topic.h"
-#include "tools/client/place.h"
 #include "tools/client/sender.h"
 #include <inttypes.h>
 #include <unistd.h>
@@ -23,16 +23,15 @@ enum { DLQ_ROUND_RECORDS = 500, DLQ_ROUND_BYTES = 16 << 20 };
 struct dlq_run {
     struct dlq_replay *replay;
     struct dlq_topic *dlq;
-    struct str client_id;
-    struct sender *to_topic;
+    struct dlq_jobs jobs;
+    struct sender *to_topic; /* NULL in a dry run without the topic */
     struct sender *to_dlq;
     struct dlq_hold *hold; /* NULL: no letter is held back */
     /* The current partition. */
     int32_t partition;
     struct dlq_ledger ledger;
     bool is_uncommitted;
-    bool must_reread; /* from the end of the last round, with another client */
-    enum err err;     /* of a round that ended the reading */
+    enum err err; /* of a round that ended the reading */
     struct why *why;
     /* The current round. */
     int64_t from;
@@ -49,15 +48,6 @@ static void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
     if (replay->counts[fate]++ == 0 && fate != DLQ_DROP && reason.len > 0) {
         why_set(fate == DLQ_FAIL ? &replay->first_failure : &replay->first_hold,
                 ERR_INVALID, "%.*s", STR_ARG(reason));
-    }
-}
-
-static void dlq_replay_count_item(struct dlq_replay *replay,
-                                  const struct dlq_item *item)
-{
-    dlq_replay_count(replay, item->fixed.fate, item->fixed.reason);
-    if (item->fixed.fate == DLQ_SEND) {
-        dlq_readers_note(&replay->readers, &replay->dlq, &item->letter);
     }
 }
 
@@ -78,7 +68,8 @@ static void dlq_replay_note_refusal(void *arg, int64_t line, struct str reason)
     item->is_refused = true;
     item->fixed.fate = DLQ_FAIL;
     item->fixed.reason = arena_str(&run->arena, reason);
-    run->must_resend = dlq_replay_keeps_order(run);
+    run->must_resend =
+        dlq_replay_keeps_order(run) && run->replay->preview == NULL;
     sender_set_discarding(run->to_topic, run->must_resend);
 }
 
@@ -152,7 +143,7 @@ static void dlq_replay_book(struct dlq_run *run)
         if (item->is_finished) {
             dlq_ledger_add(&run->ledger,
                            (struct dlq_range){run->from, item->offset + 1});
-            dlq_replay_count_item(run->replay, item);
+            dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
             run->is_uncommitted = true;
         }
         run->from = item->offset + 1;
@@ -226,13 +217,26 @@ static enum err dlq_replay_check_round(struct dlq_run *run)
     return err;
 }
 
+/* The broker runs the topic's plugins, and stores nothing. */
 static enum err dlq_replay_preview_round(struct dlq_run *run)
 {
+    enum err err = run->to_topic == NULL
+                       ? ERR_NONE
+                       : dlq_replay_send(run, run->to_topic, 0, run->count);
+
+    if (err == ERR_INVALID_REQUIRED_ACKS) {
+        return why_set(run->why, err,
+                       "a dry run needs brokers of version 0.12: finish the "
+                       "upgrade");
+    }
+    if (err) {
+        return err;
+    }
     for (int32_t i = 0; i < run->count; i++) {
         const struct dlq_item *item = &run->items[i];
 
         run->from = item->offset + 1;
-        dlq_replay_count_item(run->replay, item);
+        dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
         if (!run->replay->preview(run->replay, item)) {
             return why_set(run->why, ERR_CANCELLED, "the output was closed");
         }
@@ -279,10 +283,11 @@ static int32_t dlq_replay_find_pause(const struct dlq_run *run, int32_t first)
 static enum err dlq_replay_send_round(struct dlq_run *run)
 {
     enum err commit_err;
-    enum err err = ERR_NONE;
+    enum err err;
 
     /* Ctrl-C must not come between a record and its commit. */
     client_set_stop(run->dlq->client, NULL);
+    err = dlq_jobs_reopen(&run->jobs, run->items, run->count, run->why);
     for (int32_t first = 0, end; !err && first < run->count; first = end) {
         do {
             run->must_resend = false;
@@ -322,6 +327,17 @@ static enum err dlq_replay_refuse(struct dlq_run *run, const struct why *reason)
     return err ? err : why_set(run->why, ERR_INVALID, "%s", reason->text);
 }
 
+/* Errors: the replay must stop before this letter. */
+static enum err dlq_replay_check_item(struct dlq_run *run,
+                                      struct dlq_item *item, struct why *why)
+{
+    enum err err = dlq_jobs_check(&run->jobs, item, &run->arena, why);
+
+    return err || item->fixed.fate == DLQ_DROP || item->fixed.fate == DLQ_REOPEN
+               ? err
+               : dlq_mask_check(run->replay, item, &run->arena, why);
+}
+
 /* receiver_cb */
 static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
 {
@@ -331,11 +347,6 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
     struct why reason;
     enum err refusal;
 
-    if (dlq_mask_verdict(in->record) == REPLAY_DENIED &&
-        dlq_mask_use_socket(run->replay)) {
-        run->must_reread = true;
-        return false;
-    }
     run->count++;
     *item = (struct dlq_item){
         .partition = in->partition,
@@ -346,9 +357,7 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
                    .headers = arena_str(arena, in->record->headers),
                    .headers_count = in->record->headers_count},
         .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
-    refusal = item->fixed.fate == DLQ_DROP
-                  ? ERR_NONE
-                  : dlq_mask_check(run->replay, item, arena, &reason);
+    refusal = dlq_replay_check_item(run, item, &reason);
     item->is_finished = item->fixed.fate == DLQ_DROP;
     if (run->replay->fix.schemas.err) {
         run->count--;
@@ -392,11 +401,10 @@ static enum err dlq_replay_partition(struct dlq_run *run, int32_t partition)
     err = run->replay->preview != NULL ? ERR_NONE : dlq_replay_check_room(run);
     while (!err && dlq_ledger_find_gap(&run->ledger, rest, &gap)) {
         run->from = gap.from;
-        run->must_reread = false;
         err = dlq_topic_read(dlq, partition, gap, &visitor, run->why);
         err = err ? err : run->err;
         err = err ? err : dlq_replay_finish_round(run);
-        rest.from = run->must_reread ? run->from : gap.end;
+        rest.from = gap.end;
     }
     dlq_replay_clear(run);
     return err;
@@ -443,46 +451,25 @@ static enum err dlq_replay_all(struct dlq_run *run)
                : err;
 }
 
-/* receiver_cb */
-static bool dlq_replay_note_return(void *arg, const struct receiver_record *in)
+/* A broker before 0.12 acknowledges a record that it sets aside again. */
+static void dlq_replay_count_returns(struct dlq_run *run)
 {
-    struct dlq_run *run = arg;
+    const struct sender_report *report = sender_report(run->to_topic);
 
-    if (str_eq(dlq_letter_note(in->record, "client_id"), run->client_id) &&
-        run->replay->counts[DLQ_SEND] > 0) {
+    for (int64_t i = 0; i < report->dead_letters; i++) {
         run->replay->counts[DLQ_SEND]--;
-        dlq_replay_count(run->replay, DLQ_FAIL,
-                         dlq_letter_note(in->record, "reason"));
+        dlq_replay_count(run->replay, DLQ_FAIL, str_of(report->reason.text));
     }
-    return true;
-}
-
-/* Counts the sent records that the broker has set aside again. They are not in
- * a transaction, but may lie behind an open one. */
-static enum err dlq_replay_count_returns(struct dlq_run *run, struct why *why)
-{
-    struct dlq_topic *dlq = run->dlq;
-    struct dlq_visitor visitor = {
-        .take = dlq_replay_note_return, .arg = run, .reads_uncommitted = true};
-    int64_t *end =
-        arena_array(&dlq->arena, (size_t)dlq->partitions, sizeof(*end));
-    enum err err = place_find(dlq->client, dlq->metadata, PLACE_END, end,
-                              &dlq->arena, why);
-
-    for (int32_t p = 0; !err && p < dlq->partitions; p++) {
-        err = dlq_topic_read(dlq, p, (struct dlq_range){dlq->end[p], end[p]},
-                             &visitor, why);
-    }
-    return err;
 }
 
 static enum err dlq_replay_open_senders(struct dlq_run *run)
 {
+    bool is_dry = run->replay->preview != NULL;
     struct dlq_topic *dlq = run->dlq;
     struct metadata_response_topic *topic;
     struct sender_options options = {.topic = dlq->topic,
                                      .codec = run->replay->codec,
-                                     .acks = -1,
+                                     .acks = is_dry ? OWN_CLIENT_DRY_ACKS : -1,
                                      .partition = -1,
                                      .ignores_keys = true,
                                      .compresses_to_fit = true,
@@ -497,7 +484,8 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
     options.topic = dlq->name;
     options.codec = CODEC_GZIP; /* a record may fit only when compressed */
     options.refused = NULL;
-    return err ? err
+    return err || is_dry
+               ? err
                : sender_open(dlq->client, &options, &run->to_dlq, run->why);
 }
 
@@ -518,8 +506,9 @@ static enum err dlq_replay_open_hold(struct dlq_run *run)
 
 static enum err dlq_replay_preview(struct dlq_run *run)
 {
-    enum err err = dlq_replay_open_hold(run);
+    enum err err = dlq_replay_open_senders(run);
 
+    err = err ? err : dlq_replay_open_hold(run);
     /* Users may try a fix before they create the topic again. */
     if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
         err = ERR_NONE;
@@ -532,18 +521,15 @@ static enum err dlq_replay_preview(struct dlq_run *run)
 
 static enum err dlq_replay_deliver(struct dlq_run *run)
 {
-    struct dlq_topic *dlq = run->dlq;
-    enum err count_err = ERR_NONE;
-    enum err err;
+    enum err err = dlq_replay_open_senders(run);
 
-    err = dlq_replay_open_senders(run);
     err = err ? err : dlq_replay_open_hold(run);
     err = err ? err : dlq_replay_all(run);
-    client_set_stop(dlq->client, NULL); /* count, and leave the group */
-    if (run->replay->counts[DLQ_SEND] > 0) {
-        count_err = dlq_replay_count_returns(run, err ? NULL : run->why);
+    client_set_stop(run->dlq->client, NULL); /* leave the group */
+    if (run->to_topic != NULL) {
+        dlq_replay_count_returns(run);
     }
-    return err ? err : count_err;
+    return err;
 }
 
 enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
@@ -554,13 +540,13 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     run->replay = replay;
     run->dlq = &replay->dlq;
     run->why = why;
-    run->client_id =
-        arena_printf(&replay->dlq.arena, REPLAY_CLIENT "%" PRIx64 "-%d",
-                     (uint64_t)cluster_time_now_ms(), (int)getpid());
-    client_set_id(replay->dlq.client, run->client_id);
+    run->jobs.replay = replay;
+    dlq_topic_set_id(
+        run->dlq, arena_printf(&run->dlq->arena, REPLAY_CLIENT "%" PRIx64 "-%d",
+                               (uint64_t)cluster_time_now_ms(), (int)getpid()));
     err = replay->preview != NULL ? dlq_replay_preview(run)
                                   : dlq_replay_deliver(run);
-    dlq_readers_ask(&replay->readers, &replay->dlq);
+    dlq_jobs_fini(&run->jobs);
     dlq_hold_close(run->hold);
     sender_close(run->to_topic);
     sender_close(run->to_dlq);

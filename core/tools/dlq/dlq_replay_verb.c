@@ -6,9 +6,7 @@
 #include "tools/cli/print.h"
 #include "tools/client/ask.h"
 #include "tools/client/client_topic.h"
-#include "tools/client/configs.h"
 #include "tools/dlq/dlq_letter_core.h"
-#include "tools/dlq/dlq_mask.h"
 #include "tools/dlq/dlq_replay.h"
 #include "tools/dlq/dlq_verb.h"
 #include "tools/plugin/shown.h"
@@ -110,16 +108,16 @@ static void dlq_job_print_json(const struct dlq_job *job)
     JSON_ROW(
         stdout, JSON_TEXT("topic", replay->dlq.topic),
         JSON_BOOL("dry_run", job->is_dry), JSON_NUMBER("waiting", job->total),
-        JSON_NUMBER("delivered", replay->counts[DLQ_SEND]),
+        JSON_NUMBER("delivered",
+                    replay->counts[DLQ_SEND] + replay->counts[DLQ_REOPEN]),
+        JSON_IF(replay->counts[DLQ_REOPEN] > 0,
+                JSON_NUMBER("reopened", replay->counts[DLQ_REOPEN])),
         JSON_NUMBER("dropped", replay->counts[DLQ_DROP]),
         JSON_NUMBER("failed", replay->counts[DLQ_FAIL]),
         JSON_NUMBER("held", replay->counts[DLQ_HOLD]),
         JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
         JSON_IF(replay->masked > 0, JSON_NUMBER("masked", replay->masked)),
         JSON_IF(replay->exposed > 0, JSON_NUMBER("exposed", replay->exposed)),
-        JSON_IF(replay->readers.jobs > 0,
-                JSON_TEXTS("other_readers", replay->readers.groups,
-                           replay->readers.groups_count)),
         JSON_IF(replay->needs_force, JSON_BOOL("needs_force", true)),
         JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
                                 ? NULL
@@ -158,19 +156,26 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
         puts("No dead letters are waiting.");
         return;
     }
-    printf("%s %s of %s to \"%.*s\".\n",
-           job->is_dry ? "Would send" : "Delivered",
-           print_number(arena, replay->counts[DLQ_SEND]).ptr,
-           print_number(arena, job->total).ptr, STR_ARG(replay->dlq.topic));
+    if (replay->counts[DLQ_REOPEN] > 0) {
+        printf("%s %s of %s in the queues of \"%.*s\".\n",
+               job->is_dry ? "Would reopen" : "Reopened",
+               print_number(arena, replay->counts[DLQ_REOPEN]).ptr,
+               print_number(arena, job->total).ptr, STR_ARG(replay->dlq.topic));
+    }
+    if (replay->counts[DLQ_SEND] > 0 || replay->counts[DLQ_REOPEN] == 0) {
+        printf("%s %s of %s to \"%.*s\".\n",
+               job->is_dry ? "Would send" : "Delivered",
+               print_number(arena, replay->counts[DLQ_SEND]).ptr,
+               print_number(arena, job->total).ptr, STR_ARG(replay->dlq.topic));
+    }
     if (replay->counts[DLQ_DROP] > 0) {
         printf("The fix %s %s.\n", job->is_dry ? "would drop" : "dropped",
                print_number(arena, replay->counts[DLQ_DROP]).ptr);
     }
     if (replay->counts[DLQ_FAIL] > 0) {
-        printf(
-            "%s failed %s and will wait for the next replay. First reason:\n  ",
-            print_number(arena, replay->counts[DLQ_FAIL]).ptr,
-            job->is_dry ? "in the fix" : "again");
+        printf("%s %s wait for the next replay. First reason:\n  ",
+               print_number(arena, replay->counts[DLQ_FAIL]).ptr,
+               job->is_dry ? "would fail again and" : "failed again and will");
         print_field(stdout, str_of(replay->first_failure.text));
         fputc('\n', stdout);
     }
@@ -185,10 +190,8 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
                print_number(arena, replay->exposed).ptr);
     }
     dlq_job_print_held(job);
-    dlq_readers_print(&replay->readers, job->is_dry);
     if (job->is_dry) {
-        puts("Nothing was changed. The topic's plugins run only in a real "
-             "replay.");
+        puts("Nothing was changed.");
     } else if (rest > 0) {
         printf("Left %s to %s.\n", print_number(arena, rest).ptr,
                err ? "the next replay" : "another running replay");
@@ -200,11 +203,6 @@ static void dlq_job_run(struct dlq_job *job)
     struct dlq_replay *replay = &job->replay;
     enum err err = ERR_NONE;
 
-    if (replay->fix.kit.plugin != NULL) {
-        replay->masked_fields =
-            configs_ask_one(replay->dlq.client, replay->dlq.topic,
-                            STR_LIT(REPLAY_CONFIG_FIELDS), &replay->dlq.arena);
-    }
     job->total = dlq_topic_count_waiting(&replay->dlq);
     job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
     job->told_ms = client_now_ms();
@@ -331,8 +329,7 @@ int dlq_verb_replay_sent(const struct args *args,
         cli_misuse(cli, "--force sends the letters that --drop-held "
                         "discards: give only one of them");
     }
-    job.replay.cli = cli;
-    job.replay.sends_masked = args_has(args, "force");
+    job.replay.is_forced = args_has(args, "force");
     job.replay.superseded = args_has(args, "force")       ? DLQ_SEND
                             : args_has(args, "drop-held") ? DLQ_DISCARD
                                                           : DLQ_HOLD;

@@ -2,7 +2,10 @@
 #include "tools/dlq/dlq_topic.h"
 
 #include "io/loop/cluster_time.h"
+#include "plugin/render/replay_core.h"
 #include "tools/cli/cli_private.h"
+#include "tools/cli/folder.h"
+#include "tools/client/ask.h"
 #include "tools/dlq/dlq_letter_core.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
@@ -27,20 +30,65 @@ bool dlq_topic_connect(struct cli *cli, struct dlq_topic *dlq)
     if (!cli_open_client(cli)) {
         return false;
     }
+    dlq->cli = cli;
     dlq->client = cli->client;
     dlq->since_ms = place.number;
     return true;
 }
 
-/* receiver_cb */
-static bool dlq_topic_restore_timestamp(void *arg,
-                                        const struct receiver_record *in)
+void dlq_topic_set_id(struct dlq_topic *dlq, struct str client_id)
 {
-    const struct dlq_visitor *visitor = arg;
-    struct receiver_record letter = *in;
+    dlq->client_id = client_id;
+    client_set_id(dlq->client, client_id);
+    if (dlq->reader != NULL) {
+        client_set_id(dlq->reader, client_id);
+    }
+}
 
+/* A client without a login may not read stored letters, but its user may have
+ * the broker's admin.sock. Tries once to read through that from now on. */
+static bool dlq_topic_use_socket(struct dlq_topic *dlq)
+{
+    struct client *reader;
+    const char *place;
+    struct why why;
+
+    if (dlq->has_tried_socket || ask_is_in_job()) {
+        return false;
+    }
+    dlq->has_tried_socket = true;
+    place = cli_place_of_client(dlq->cli, &why);
+    if (place == NULL || ask_is_remote(place) ||
+        folder_connect(place, &reader, &why)) {
+        return false;
+    }
+    client_set_id(reader, dlq->client_id);
+    client_set_stop(reader, &client_stop);
+    dlq->reader = reader;
+    return true;
+}
+
+struct dlq_reading {
+    struct dlq_topic *dlq;
+    const struct dlq_visitor *visitor;
+    int64_t again_at; /* the socket reads on from this offset; -1: no need */
+};
+
+/* receiver_cb */
+static bool dlq_topic_take(void *arg, const struct receiver_record *in)
+{
+    struct dlq_reading *reading = arg;
+    struct receiver_record letter = *in;
+    bool is_denied = str_eq(dlq_letter_note(in->record, REPLAY_NOTE_VERDICT),
+                            str_of(replay_verdict_names[REPLAY_DENIED]));
+
+    if ((is_denied || dlq_letter_is_withheld(in->record)) &&
+        dlq_topic_use_socket(reading->dlq)) {
+        reading->again_at = in->offset;
+        return false;
+    }
     letter.timestamp_ms = dlq_letter_timestamp(in->record, in->timestamp_ms);
-    return visitor->take(visitor->arg, &letter);
+    return reading->visitor->take(reading->visitor->arg, &letter);
 }
 
 enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
@@ -48,6 +96,7 @@ enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
                         struct why *why)
 {
     int32_t *leader = &dlq->metadata->partitions[partition].leader_id;
+    struct dlq_reading reading = {dlq, visitor, .again_at = -1};
     struct receiver_partition part = {.index = partition,
                                       .leader = *leader,
                                       .position = range.from,
@@ -57,9 +106,8 @@ enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
                                 .topic = dlq->name,
                                 .partitions = &part,
                                 .partition_count = 1,
-                                .reads_uncommitted = visitor->reads_uncommitted,
-                                .take = dlq_topic_restore_timestamp,
-                                .arg = visitor};
+                                .take = dlq_topic_take,
+                                .arg = &reading};
     enum err err = ERR_NONE;
 
     while (!err && !receiver_is_done(&receiver)) {
@@ -67,7 +115,10 @@ enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
     }
     *leader = part.leader;
     visitor->has_enough = receiver.enough;
-    return err;
+    range.from = reading.again_at;
+    return err || range.from < 0
+               ? err
+               : dlq_topic_read(dlq, partition, range, visitor, why);
 }
 
 /* receiver_cb. Older dead letters are stored with their clients' timestamps, so
@@ -135,6 +186,7 @@ enum err dlq_topic_open(struct dlq_topic *dlq, struct str name, struct why *why)
     struct arena *arena = &dlq->arena;
     enum err err;
 
+    dlq_topic_set_id(dlq, STR_LIT(OWN_CLIENT_DLQ));
     dlq->topic = str_is_null(topic) ? name : topic;
     dlq->name = arena_printf(arena, "%.*s.dlq", STR_ARG(dlq->topic));
     err =

@@ -13,8 +13,9 @@
 #include "tools/client/member.h"
 #include "tools/client/receiver.h"
 
-/* Set the first three fields and zero the rest. Arrays are by partition. */
+/* Set the first four fields and zero the rest. Arrays are by partition. */
 struct dlq_topic {
+    struct cli *cli; /* that has opened the client */
     struct client *client;
     int64_t since_ms;   /* older dead letters are left out; 0: none is */
     bool with_replayed; /* replayed dead letters count as waiting */
@@ -27,8 +28,10 @@ struct dlq_topic {
     int64_t *from;  /* the first dead letter since since_ms */
     int64_t *end;
     int64_t *markers_end; /* from here on, each offset has a dead letter */
-    struct client
-        *reader; /* fetches in place of `client`; owned; may be NULL */
+    struct str client_id;
+    /* Fetches through admin.sock in place of `client`; owned; may be NULL. */
+    struct client *reader;
+    bool has_tried_socket;
     struct member *member;
     struct member_offset *commits;
     struct arena arena;
@@ -43,6 +46,8 @@ MUST_USE bool dlq_topic_connect(struct cli *cli, struct dlq_topic *dlq);
 MUST_USE enum err dlq_topic_open(struct dlq_topic *dlq, struct str name,
                                  struct why *why);
 void dlq_topic_close(struct dlq_topic *dlq);
+/* The id tells the broker in which form it sends masked letters. Borrowed. */
+void dlq_topic_set_id(struct dlq_topic *dlq, struct str client_id);
 /* Fetches the ledgers again. */
 MUST_USE enum err dlq_topic_refresh(struct dlq_topic *dlq, struct why *why);
 /* The ledger as it was last fetched. */
@@ -62,7 +67,6 @@ int64_t dlq_topic_count_replayed(struct dlq_topic *dlq);
 struct dlq_visitor {
     receiver_cb take;
     void *arg;
-    bool reads_uncommitted;
     bool has_enough; /* out: take() returned false */
 };
 

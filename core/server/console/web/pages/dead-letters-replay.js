@@ -12,7 +12,7 @@ import { topicCommand } from "./record-view.js";
 
 /** @type {Record<string, [string, import("../ui/layout.js").Tone]>} */
 const ACTIONS = {
-  send: ["would be sent", "ok"], drop: ["would be dropped", "warn"], fail: ["the fix fails", "bad"],
+  send: ["would be sent", "ok"], reopen: ["would be reopened", "ok"], drop: ["would be dropped", "warn"], fail: ["would fail", "bad"],
   hold: ["would be held back", "warn"], discard: ["would be discarded", "warn"],
 };
 const PROBLEMS_SHOWN = 3;
@@ -41,18 +41,17 @@ function progressOf({ progress, total, searching }) {
 
 /** @param {string} topic @param {Row} summary @param {Row[]} previews */
 function dryRunOf(topic, summary, previews) {
-  const problems = previews.filter(({ action }) => action !== "send" && action !== "drop").slice(0, PROBLEMS_SHOWN);
+  const problems = previews.filter(({ action }) => !["send", "reopen", "drop"].includes(action)).slice(0, PROBLEMS_SHOWN);
   /** @param {string} label @param {string} key @param {import("../ui/layout.js").Tone} tone */
   const ifAny = (label, key, tone) => summary[key] > 0 && tile({ label, value: format.count(summary[key]), tone });
   return [
     tiles(tile({ label: "Would be sent", value: format.count(summary.delivered), hint: `of ${format.plural(summary.waiting, "waiting letter")}` }),
-      ifAny("Dropped by the fix", "dropped", "warn"), ifAny("The fix fails", "failed", "bad"),
+      ifAny("Only to their queue", "reopened", "ok"),
+      ifAny("Dropped by the fix", "dropped", "warn"), ifAny("Would fail again", "failed", "bad"),
       ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn"), ifAny("Masked", "masked", "warn"),
       ifAny("Exposed", "exposed", "warn")),
-    summary.other_readers?.length > 0 &&
-      notice({ tone: "warn", title: "Other readers would get these jobs again" }, summary.other_readers.join(", ")),
     problems.length > 0 && h("ul.changes.card", problems.map((row) => letterChange(topic, row, row))),
-    h("p.hint", "This was a dry run. The topic's own plugins run only in the replay, and a letter that fails again keeps waiting."),
+    h("p.hint", "This was a dry run through the topic's plugins. A letter that fails again keeps waiting as it was first sent."),
   ];
 }
 
@@ -80,7 +79,8 @@ export function replayDialog(topic, fix, onDone) {
   const heldField = Object.assign(field("Letters that could overwrite a later record", held, "The topic is compacted."), { hidden: true });
   const masked = select([["", "Stop at the first"], ["force", "Send them as you read them"]]);
   const maskedField = Object.assign(
-    field("Masked letters", masked, "Hidden data is lost or exposed. No letter is held back."), { hidden: true });
+    field("Refused letters", masked, "Hidden data is lost or exposed, or other readers get a job twice. No letter is held back."),
+    { hidden: true });
   const choice = () => masked.value || held.value;
   let isReady = false;
 
