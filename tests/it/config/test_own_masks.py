@@ -37,8 +37,6 @@ def test_a_mask_gets_the_warnings_of_redact(tmp_path, start_broker, kind):
     assert warnings(site, topic()) == ['hide no longer hides "email" "card"']
     assert 'hide names "phnoe", which is in 0 of' in str(
         warnings(site, topic("mask = { 'email', 'card', 'phnoe' }")))
-    assert "fields that hide masks are readable in t.dlq" in str(
-        warnings(site, topic(both + ", on_error = 'dead_letter'")))
     assert warnings(site, topic("mask = { 'email', 'card', 'phone' }")) == []
 
 

@@ -82,7 +82,7 @@ def test_a_fix_may_drop_or_fail_and_a_dry_run_changes_nothing(shared, topic):
     send(shared, topic, *texts)
     *rows, _ = shared.rows("dlq", "replay", topic, "--fix", "mend",
                            "--dry-run", code=1)
-    assert [r["action"] for r in rows] == ["drop", "fail", "send", "send"]
+    assert [r["action"] for r in rows] == ["drop", "fail", "fail", "send"]
     assert "too odd" in rows[1]["reason"] and rows[3]["value"] == "good"
     assert (waiting(shared, topic), delivered(shared, topic)) == (texts, [])
     assert replay(shared, topic, "--fix", "mend", code=1) == (1, 1, 2)

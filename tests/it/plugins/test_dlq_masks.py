@@ -68,9 +68,9 @@ def stored(op, topic):
 
 @pytest.mark.parametrize("user", ["boss", "mailer"])
 def test_a_caller_that_may_read_it_sends_it_as_stored(secured, op, topic, user):
-    declare(op, topic, STORED, "not JSON")
+    declare(op, topic, STORED)
     remote(secured, topic, user).run("dlq", "replay", topic, code=0)
-    assert stored(op, topic) == [STORED, "not JSON"]
+    assert stored(op, topic) == [STORED]
     assert op.read(topic)[0]["headers"] == []
     assert [row["withheld"] for row in op.rows("plugin", "stats")
             if row["topic"] == f"{topic}.dlq"] == [0]
@@ -94,8 +94,9 @@ def test_another_caller_needs_force_and_sees_no_secret(secured, op, topic):
         "dlq", "replay", topic, "--force", code=1)[2]
     assert stored(op, topic) == ["{}", MASKED]
     with secured.connect("boss") as raw:
-        ask_verb(raw, {"verb": "dlq.replay", "topic": topic})
-    assert stored(op, topic) == ["{}", MASKED, "secret"]
+        rows = ask_verb(raw, {"verb": "dlq.replay", "topic": topic})
+    assert "cannot redact the value" in json.dumps(rows)
+    assert stored(op, f"{topic}.dlq")[-1] == "secret"
 
 
 def test_a_topic_without_the_mask_gets_no_secret(secured, op, topic):
@@ -111,19 +112,15 @@ def test_a_topic_without_the_mask_gets_no_secret(secured, op, topic):
     assert stored(op, topic) == [STORED, MASKED]
 
 
-@pytest.mark.parametrize("on", ["fetch", "produce"])
-def test_a_fix_cannot_copy_a_field_of_the_topics_mask(secured, op, topic, on):
+def test_a_fix_cannot_copy_a_field_of_the_topics_mask(op, topic):
     replay = ("dlq", "replay", topic, "--fix")
-    declare(op, topic, STORED, of_letters="",
-            of_topic=f'{{ "redact", mask = {{ "a", "email" }}, on = "{on}" }}')
-    analyst = remote(secured, topic, "analyst")
+    declare(op, topic, STORED, of_letters="")
     for fix in "rename", "rekey", "wrap":
-        assert 'masks the field "email"' in analyst.run(
-            *replay, op.path / f"plugins/{fix}.lua", code=1)[2]
+        assert "the fix may expose" in op.run(*replay, fix, code=1)
     assert stored(op, topic) == []
     op.run(*replay, "add")
     op.send(topic, STORED)
-    assert "1 may show masked data" in op.run(*replay, "wrap", "--force")
+    assert "1 lost the data" in op.run(*replay, "wrap", "--force")
 
 
 def test_a_reason_quotes_no_masked_data(secured, op, topic):
@@ -148,7 +145,8 @@ def test_a_reason_quotes_no_masked_data(secured, op, topic):
         "sql", f"select headers from records where topic = '{topic}.dlq'"))
     assert "2: BOB" in remote(secured, topic, "mailer").run(
         "consume", f"{topic}.dlq", "--headers", "--count", "4", code=0)[1]
-    op.run("dlq", "replay", topic, "--fix", "add", "--dry-run")
+    assert "4 would fail again" in op.run(
+        "dlq", "replay", topic, "--fix", "add", "--dry-run", code=1)
 
 
 def test_a_null_without_a_mark_is_not_sent(op, topic):
@@ -187,6 +185,7 @@ def test_without_logins_only_the_local_user_gets_a_queues_letter(tmp_path):
                         client_id="tidemark-replay-stored-1") as raw:
             fetched = calls.fetch(raw, "t.dlq")["Records"]
         assert b"denied" in fetched and b"secret" not in fetched
+        site.run("topic", "trim", "t", "--before", "end", "--yes")
         assert "send 2 of 2" in site.run("dlq", "replay", "t", "--dry-run")[0]
         site.run("dlq", "replay", "t")
-        assert stored(site, "t") == ["{}", STORED] * 2
+        assert stored(site, "t") == ["{}", STORED]

@@ -1,12 +1,10 @@
 """Dead letters are kept, overwrite nothing, and do not leak unnoticed."""
 import json
-import subprocess
 import time
 
 import pytest
 
 import calls
-import clients
 from dead_letters import DIVERT, PLUGINS, delivered, waiting
 from records import batch, batches
 from serving import serving
@@ -286,31 +284,15 @@ def declaration(topic, serializers, of_letters=""):
       ["{topic}.dlq"] = {{ serializers = {{ {of_letters} }} }} }}"""
 
 
-@pytest.mark.parametrize("serializers,of_letters,warns", [
-    (f"{REDACT}, {SCHEMA}", "", True),
-    (f"{SCHEMA}, {ON_FETCH}", "", True),
-    (f"{SCHEMA}, {REDACT}", REDACT, True),  # letters skip on_produce
-    (f"{SCHEMA}, {REDACT}", ON_FETCH, False),
-    (f'{SCHEMA}, "msgpack"', "", False),
-    (REDACT, "", False)])
-def test_a_mask_beside_dead_letters_causes_a_warning(
-        shared, topic, serializers, of_letters, warns):
-    shared.config(declaration(topic, serializers, of_letters))
-    check = subprocess.run([clients.PROGRAM, "config", "check"], text=True,
-                           cwd=shared.path, capture_output=True, check=True)
-    for told in (check.stderr, shared.run("plan", code=2)[1],
-                 shared.run("apply", "--yes")[1]):
-        assert (f"are readable in {topic}.dlq" in told) == warns
-
-
-def test_the_remedy_of_the_warning_masks_dead_letters(shared, topic):
+def test_a_file_with_a_second_mask_for_the_letters_still_works(shared, topic):
+    masked = ['{"email":"***"}', "cannot redact the value: not JSON"]
     shared.config(declaration(topic, f"{SCHEMA}, {REDACT}", ON_FETCH))
     shared.run("apply", "--yes")
     send(shared, topic, 'a:{"email":"ada"}', "b:ada", partition=1)
-    assert waiting(shared, topic) == ['{"email":"***"}', None]
+    assert waiting(shared, topic) == masked
     assert "2 failed again" in shared.run("dlq", "replay", topic, code=1)[0]
-    assert waiting(shared, topic) == ['{"email":"***"}', None]
+    assert waiting(shared, topic) == masked
     assert [row["value"] for row in shared.rows(
         "sql", f"select value from records where topic = '{topic}.dlq'")] == [
-            '{"email":"ada"}', "ada"] * 2
+            '{"email":"***"}', "ada"] * 2
     assert delivered(shared, topic) == []

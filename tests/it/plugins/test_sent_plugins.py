@@ -232,7 +232,7 @@ def test_dead_letters_need_their_rights_and_a_fix_needs_alter(shop):
     dry = refused + rows(shop, "dlq.replay", user="support", force=True,
                          **replay)
     assert shown[0]["value"] == '{"email":"***"}'
-    assert dry[-1]["delivered"] == 3 and "ada@" not in json.dumps(dry)
+    assert dry[-1]["failed"] == 3 and "ada@" not in json.dumps(dry)
 
 
 def test_dead_letters_are_grouped_by_reason(shop):

@@ -17,6 +17,7 @@ from views import Site
 from waiting import until
 
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
+UNREADABLE = b"a mask of the topic cannot read this letter"
 CONFIG = """
 topics = {
   jobs = {}, twice = {},
@@ -112,6 +113,8 @@ class TestOurLetters:
         row = json.loads(site.run("dlq", "show", "jobs", "--json"))
         assert (row["stage"], row["group"], row["value"]) == (
             "queue", "own", "v")
+        # Only a job whose queue is gone is appended.
+        site.run("group", "delete", "own", "--yes")
         site.run("dlq", "replay", "jobs")
         assert letters(raw, "jobs", 2) == [(b"k", b"v", own)] * 2
 
@@ -122,15 +125,24 @@ class TestOurLetters:
         with share.Member(bootstrap, "own-keyed", "keyed") as member:
             member.acknowledge(member.take(2), REJECT)
             letters(raw, "keyed.dlq", 2)
+            site.run("dlq", "replay", "keyed")
+            assert len(letters(raw, "keyed", 3)) == 3
+            jobs = member.take(3)
+            member.acknowledge([j for j in jobs if j.offset < 2], REJECT)
+            letters(raw, "keyed.dlq", 4)
+        site.run("group", "delete", "own-keyed", "--yes")
         site.run("dlq", "replay", "keyed", code=1)
         assert letters(raw, "keyed", 4)[3:] == [(b"b", b"only", {})]
 
-    def test_they_are_unmasked_and_name_the_reason(self, bootstrap, raw):
+    def test_they_are_stored_whole_and_read_masked(self, site, bootstrap, raw):
         put(raw, "masked", [b"secret fail", b"secret dead"])
         with share.Member(bootstrap, "routed", "masked") as member:
             await_start(member, raw, 2)
         failed, dead = letters(raw, "masked.dlq", 2)
-        assert (failed[1], dead[1]) == (b"secret fail", b"secret dead")
+        assert (failed[1], dead[1]) == (UNREADABLE, b"raw dead")
+        assert site.rows("select cast(value as text) from records "
+                         "where topic = 'masked.dlq'") == [
+                             ("secret fail",), ("secret dead",)]
         assert b"mask.lua:2" in failed[2]["tidemark.dlq.reason"]
         assert b"it is dead" in dead[2]["__dlq.errors.message"]
 
@@ -154,7 +166,7 @@ class TestOurLetters:
         put(raw, "viewed", [b"secret fail"])
         with share.Member(bootstrap, "own-all", "all") as member:
             await_start(member, raw, 1)
-        assert letters(raw, "viewed.dlq", 1)[0][1] == b"secret fail"
+        assert letters(raw, "viewed.dlq", 1)[0][1] == UNREADABLE
 
     def test_a_reason_goes_only_with_its_record(self, bootstrap, raw):
         calls.create(raw, "quoted")
