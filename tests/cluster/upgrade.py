@@ -929,7 +929,7 @@ UNSAFE = """topics = {
   tenants = { partitions = 4, partitioner = { "tenant", pinned = { a = { 0 } } } },
   fields = { partitions = 4, partitioner = { "by-field", field = "id" } },
   people = { serializers = { { "redact", mask = { "email" }, on = "fetch",
-    except = { "User:pipeline:copy" } } } },
+    except = { "User:tidemark.pipeline.copy" } } } },
   plain = {}, out = {} }
 views = { some = { from = "plain", select = { "id" } } }
 pipelines = { copy = { from = "people", to = "out" } }
