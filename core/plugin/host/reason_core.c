@@ -146,11 +146,10 @@ static struct str reason_show(struct str reason, const struct map *lost,
 
         quotes = count == NULL || *count > 0;
     }
-    return quotes ? arena_printf(arena,
-                                 "%.*sthe reason could quote masked data; an "
-                                 "operator finds it in the SQL table records",
-                                 (int)(reason.len - scan.text.len), reason.ptr)
-                  : reason;
+    return quotes
+               ? arena_printf(arena, "%.*sthe reason could quote masked data",
+                              (int)(reason.len - scan.text.len), reason.ptr)
+               : reason;
 }
 
 static void reason_rewrite(struct record *record, const struct map *lost,

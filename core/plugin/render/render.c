@@ -12,10 +12,31 @@ enum {
     RENDER_CPU_NS = 20000000, /* then producers get the thread */
 };
 
+/* Runs the masks that dead letters inherit. A replay does that by itself. */
+static enum err render_mask_letters(struct render *render,
+                                    struct render_chain *chain,
+                                    struct str *batch,
+                                    struct batch_header *header,
+                                    struct arena *arena)
+{
+    const char *stored = batch->ptr;
+    enum err err;
+
+    chain->keeps_unreadable = render->replay.shows_unreadable;
+    err = render_chain_mask(chain, batch, header, arena);
+    if (!str_is_null(chain->absent)) {
+        render->absent = chain->absent;
+    }
+    render->is_masked |= render->is_for_mirror && batch->ptr != stored;
+    return err;
+}
+
 static enum err render_one(struct render *render, struct str stored,
-                           const struct batch_header *header,
+                           const struct batch_header *stored_header,
                            struct arena *arena, struct str *out)
 {
+    struct batch_header own_header = *stored_header;
+    struct batch_header *header = &own_header;
     bool is_replay = !str_is_null(render->replay.mask);
     struct render_chain chain = {.plugins = render->plugins,
                                  .context = &render->context,
@@ -41,6 +62,12 @@ static enum err render_one(struct render *render, struct str stored,
                          header->base_offset) != NULL) {
         return render_batch_placeholder(header, arena, out);
     }
+    err = is_replay
+              ? ERR_NONE
+              : render_mask_letters(render, &chain, &stored, header, arena);
+    if (err) {
+        return err;
+    }
     render_chain_enter(&chain, header);
     if (!str_is_null(chain.absent)) {
         render->absent = chain.absent;
@@ -49,7 +76,8 @@ static enum err render_one(struct render *render, struct str stored,
     if (!is_replay) {
         err = render_batch(stored, &input, arena, out);
     } else if (str_is_null(chain.absent)) {
-        err = render_replay_batch(&render->replay, stored, &input, arena, out);
+        err = render_replay_run(&render->replay, &chain, stored, &input, arena,
+                                out);
     } else {
         err = ERR_POLICY_VIOLATION;
     }

@@ -18,6 +18,7 @@ struct render_replay {
     struct str mask; /* the plugin to name; null: this is another fetch */
     bool may_read_stored;
     bool is_covered;
+    bool shows_unreadable; /* to `dlq show`: letters that no mask can read */
 };
 
 struct render {

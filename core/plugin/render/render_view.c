@@ -60,7 +60,7 @@ static bool view_find_plugins(const struct plugin_manager *manager,
                               const struct topic *topic,
                               struct plugin_set **out)
 {
-    if (!lineup_changes_reads(topic->serializers)) {
+    if (!plugin_manager_changes_reads(manager, topic)) {
         return true;
     }
     *out = plugin_manager_find(manager, topic->id);
@@ -221,7 +221,8 @@ static enum err view_filter(struct view_run *run, struct str stored,
                             struct arena *arena, struct render_filtered *out)
 {
     const struct render_view *render = run->render;
-    enum err err = ERR_NONE;
+    struct batch_header masked = *header;
+    enum err err;
 
     if (render_view_leaves_out(header, &render->aborted) ||
         (render->queue != NULL &&
@@ -231,6 +232,12 @@ static enum err view_filter(struct view_run *run, struct str stored,
                                             batch_last_offset(header) + 1};
         return ERR_NONE;
     }
+    err = render_chain_mask(&run->source, &stored, &masked, arena);
+    if (err) {
+        *out = (struct render_filtered){.halt = CHAIN_HALT_ABSENT};
+        return err == ERR_POLICY_VIOLATION ? ERR_NONE : err;
+    }
+    header = &masked;
     render_chain_enter(&run->source, header);
     render_chain_enter(&run->own, header);
     run->filter.source.members_count = run->source.count;

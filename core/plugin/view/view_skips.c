@@ -46,7 +46,8 @@ bool view_skips_are_by_reader(const struct view_skips_place *place)
 
     return rules == NULL || rules->where.needs_reader ||
            lineup_count(place->view->serializers) > 0 ||
-           lineup_changes_reads(place->source->serializers);
+           lineup_changes_reads(place->source->serializers) ||
+           !str_is_null(topic_name_without_dlq(place->source->name));
 }
 
 /* Changes with everything that decides whether a record is shown. */

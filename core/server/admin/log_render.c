@@ -212,7 +212,7 @@ void log_render(struct admin_call *call)
 
     if (topic == NULL) {
         admin_fail(call, "the topic does not exist");
-    } else if (!lineup_changes_reads(topic->serializers)) {
+    } else if (!plugin_manager_changes_reads(call->options->plugins, topic)) {
         ADMIN_ROW(call, JSON_BOOL("as_stored", true));
         admin_done(call);
     } else if (admin_member(call, "partition") == NULL) {

@@ -117,10 +117,12 @@ static struct fetch_render *fetch_read_new_render(struct fetch *f)
     return state;
 }
 
-/* letters: the serializers of the fetched topic; the result borrows a name. */
+/* plugins: of the fetched topic; the result borrows a name. */
 static struct render_replay fetch_read_replay(const struct api_request *r,
-                                              const struct lineup *letters)
+                                              const struct plugin_set *plugins)
 {
+    const struct lineup *letters = plugins->lineup;
+    bool is_show = str_eq(r->client_id, STR_LIT(OWN_CLIENT_DLQ));
     const struct image *image = controller_image(r->api->options.controller);
     struct str name = topic_name_without_dlq(letters->topic);
     struct access alter = access_to_cluster(ACL_ALTER);
@@ -129,7 +131,8 @@ static struct render_replay fetch_read_replay(const struct api_request *r,
     const struct topic *target;
 
     if (str_is_null(name) ||
-        !attachment_matches(STR_LIT(REPLAY_CLIENT "*"), r->client_id)) {
+        !(is_show ||
+          attachment_matches(STR_LIT(REPLAY_CLIENT "*"), r->client_id))) {
         return replay;
     }
     target = image_find_topic(image, name);
@@ -139,6 +142,13 @@ static struct render_replay fetch_read_replay(const struct api_request *r,
             .is_allowed &&
         authorizer_decide(authorize_auth(r), api_principal(r), &read)
             .is_allowed;
+    if (is_show) {
+        return (struct render_replay){.shows_unreadable =
+                                          replay.may_read_stored};
+    }
+    if (plugins->masks != NULL) {
+        replay.mask = plugins->masks->lineup->items[0].plugin;
+    }
     for (int32_t i = 0; replay.is_covered && i < letters->count; i++) {
         const struct attachment *mask = &letters->items[i];
 
@@ -166,7 +176,7 @@ static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
         .range = &item->range,
         .first_offset = item->wish->fetch_offset,
         .aborted = item->aborted,
-        .replay = fetch_read_replay(f->r, plugins->lineup),
+        .replay = fetch_read_replay(f->r, plugins),
         .max_bytes = MIN(fetch_read_room(f, item),
                          (uint32_t)(FETCH_RENDER_BYTES_MAX - state->bytes)),
         .whole_first = f->read_bytes == 0,
@@ -314,7 +324,8 @@ static enum flow_verdict fetch_read_range(struct fetch *f,
         fetch_read_drop(item);
     } else if (topic->settings.mirror && fetch_read_skip_empty(f, item)) {
         return FLOW_NEXT;
-    } else if (lineup_changes_reads(topic->serializers) &&
+    } else if (plugin_manager_changes_reads(
+                   route_plugins(f->r->api->options.route), topic) &&
                /* A mirror's worker compares its copy with the source. */
                str_is_null(principal_mirror(api_principal(f->r)))) {
         return fetch_read_render(f, item, topic);
