@@ -10,14 +10,13 @@ import share
 from records import batch
 from reports import status
 from slow import SlowDisk
-from volumes import RESERVE, MadeUp, fill
+from volumes import NOT_LEADER, RESERVE, MadeUp, fill
 
 from cluster import until
 
 # The pattern * does not declare q, so retention does not wait for it.
 CONFIG = 'groups = { ["*"] = { queue = { start = "earliest" } } }'
 DECLARED = 'groups = { q = { queue = { start = "earliest" } } }'
-STORAGE_ERROR = 56
 LOSSES = ("select first_offset, end_offset, cause, accepted_at is not null "
           "from losses")
 SETTINGS = {"storage.retention_check": "100ms"}
@@ -95,7 +94,7 @@ def test_only_the_producers_of_held_records_wait_for_space(new_cluster,
     leader = cluster.leader("t")
     short = leader if is_leader else cluster.others(leader)[0]
     fill(volumes[short.id], but=RESERVE * 5 // 2)
-    until("a refusal", lambda: produce() == STORAGE_ERROR)
+    until("a refusal", lambda: produce() == NOT_LEADER)
     await_cause(cluster, "full")
     cluster.produce("other", [b"x"])
     assert cluster.leader("t") is leader

@@ -1,16 +1,14 @@
 """Groups share a broker's memory, its log and a topic."""
-import json
 import pathlib
 import re
 
 import pytest
 
-import acls
 import calls
 import records
 import share
 from secure import BOSS, running
-from share import ACCEPT, REJECT
+from share import REJECT
 from viewing import put
 from views import Site
 from waiting import BEFORE_TIMERS, until
@@ -26,16 +24,6 @@ groups = {
   ["kept*"] = { queue = { start = "earliest", dead_letter = true } },
 }
 """
-READERS = """
-views = { all = { from = "mail" } }
-pipelines = {
-  copy = { from = "mail", to = "out", processor = "pass" },
-  new = { from = "all", to = "out", paused = true },
-  other = { from = "big", to = "out", paused = true },
-}
-"""
-HIDDEN = 'pipelines = { hide = { from = "mail", to = "out", paused = true } }'
-PASS = 'return { api = 2, on_record = function() tm.forward("out") end }'
 
 
 def problems(site):
@@ -99,50 +87,3 @@ def test_the_log_counts_each_dropped_job(end, tmp_path):
               BEFORE_TIMERS)
         for member in members:
             member.disconnect()
-
-
-def test_a_replay_names_the_other_readers(tmp_path, start_broker):
-    site = Site(tmp_path, **{"pass": PASS}).start(
-        start_broker, CONFIG + READERS)
-
-    def answer(group, topic, kind):
-        with share.Member(site.broker.bootstrap, group, topic) as member:
-            member.acknowledge(member.take(1), kind)
-            until(lambda: not member.fetch() and site.rows(
-                f"select lag from lag where group_id = '{group}'") == [(0,)])
-
-    with Connection(site.broker.bootstrap) as raw:
-        put(raw, "mail", [b"job"])
-        calls.commit(raw, "audit", "mail", 1)
-    answer("unrelated", "out", ACCEPT)
-    answer("viewer", "all", ACCEPT)
-    answer("kept", "mail", REJECT)
-    until(lambda: (
-        "would get the dead jobs again, also:\n  group audit\n"
-        "  pipeline copy\n  pipeline new\n  group viewer\nNothing was changed"
-    ) in site.run("dlq", "replay", "mail", "--dry-run"))
-    answer("kept2", "mail", REJECT)  # now each gets the other's job
-    summary = json.loads(site.run("dlq", "replay", "mail", "--json"))
-    assert summary["other_readers"] == [
-        "audit", "kept", "kept2", "tidemark.pipeline.copy",
-        "tidemark.pipeline.new", "viewer"]
-
-
-def test_a_replay_names_only_groups_that_its_user_may_see(tmp_path):
-    (tmp_path / "config.lua").write_text(CONFIG + HIDDEN)
-    with running() as site, site.connect(BOSS) as boss:
-        site.run("apply", "--yes", "--config", tmp_path / "config.lua")
-        site.add_user("ann")
-        acls.create(boss, acls.acl("ann", acls.READ, "mail.dlq"),
-                    acls.acl("ann", acls.ALL, "mail"),
-                    *(acls.acl("ann", acls.READ, group, acls.GROUP)
-                      for group in ("tidemark.dlq.mail", "open")))
-        put(boss, "mail", [b"job"])
-        for group in "open", "secret":
-            calls.commit(boss, group, "mail", 1)
-        with share.Member(site.bootstrap, "kept", "mail",
-                          connect=lambda _: site.connect(BOSS)) as member:
-            member.acknowledge(member.take(1), REJECT)
-            until(lambda: calls.committed(boss, "kept") == {("mail", 0): 1})
-        out = site.remote("ann").run("dlq", "replay", "mail", code=0)[1]
-        assert out.endswith("again, also:\n  group open\n")

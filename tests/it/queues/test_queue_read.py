@@ -36,7 +36,8 @@ topics = {{
 }}
 views = {{
   german = {{ from = "orders", {GERMAN}, select = {{ "id" }} }},
-  skips = {{ from = "words", serializers = {{ "dropper" }} }},
+  skips = {{ from = "words", serializers = {{ "dropper" }},
+            on_error = "skip" }},
   stops = {{ from = "words", serializers = {{ "dropper" }},
             on_error = "stop" }},
 }}
