@@ -940,7 +940,9 @@ groups = { jobs = { queue = { backoff = "1s" } } }
 @only_if(OLD == 11)
 @pytest.mark.parametrize("count", [1, 3])
 def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
-    cluster = released(new_cluster(count))
+    cluster = new_cluster(count)
+    for node in cluster:
+        node.program = RELEASED
     (cluster.plugins / "picky.lua").write_text(
         "return function() error('it always fails') end")
     cluster.configure(UNSAFE, **({"peers": []} if count == 1 else {}))

@@ -725,8 +725,9 @@ const struct setting settings_of_serializer[SERIALIZER_FIELDS] = {
 const struct setting settings_dead_letter_retention = ENTRY(
     "retention", DURATION, struct settings_lineup, dead_letter_retention_ms,
     NULL, SECOND, (int64_t)36500 * DAY, NULL, "30d",
-    "How long dead letters are kept; -1: for ever. By default, as long as the "
-    "records of any new topic.");
+    "How long dead letters are kept; -1: for ever. By default, at least as "
+    "long "
+    "as the records of their topic.");
 
 const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
     [ASSIGNOR_ALLOW_UNASSIGNED] =
