@@ -9,7 +9,9 @@ from lanes import TOPIC, read_homes
 from node import Node
 from waiting import until
 
-SCRIPT = "return function(_, _, _, record) return tonumber(record.value) % 3 end"
+SCRIPT = """return function(_, _, _, record)
+  return record.value == "bad" and tm.reject() or tonumber(record.value) % 3
+end"""
 VALUES = [b"1", b"2", b"4", b"5"]
 
 

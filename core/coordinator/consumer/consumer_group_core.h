@@ -209,7 +209,7 @@ struct consumer_group {
     struct consumer_member **members; /* sorted by id */
     uint32_t members_count;
     struct map patterns; /* its keys are the members' expressions */
-    /* Why `uniform` planned instead of the plugin; NULL: it did not. */
+    /* Why a built-in assignor replaced the plugin; NULL: none did. */
     char *fallback;
 
     const struct consumer_context *context; /* private from here on */

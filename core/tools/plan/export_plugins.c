@@ -178,7 +178,7 @@ static struct str plugins_find_setting(const struct attachment_spec *spec,
 {
     const char *const defaults[] = {
         spec->stage == ATTACHMENT_SHADOW_PARTITIONER ? "shadow" : "live",
-        spec->stage == ATTACHMENT_SERIALIZER ? "reject" : "keep",
+        "reject",
         spec->stage == ATTACHMENT_ROUTER ? "dead_letter" : "fallback",
         "stop",
         "all",

@@ -108,7 +108,7 @@ static void a_name_is_a_file_beside_the_config(void **state)
     assert_string_equal(p->spec.options.ptr, "{}");
     assert_string_equal(p->spec.keep.ptr, "{}");
     assert_string_equal(p->spec.words.mode.ptr, "live");
-    assert_string_equal(p->spec.words.on_error.ptr, "keep");
+    assert_string_equal(p->spec.words.on_error.ptr, "reject");
     assert_string_equal(p->spec.words.apply_to.ptr, "all");
     assert_string_equal(p->spec.by.file.ptr, "config.lua");
     assert_int_equal(p->spec.by.line, 2);
