@@ -4,7 +4,7 @@
 --     { "redact", mask = { "email", "cards.number" }, remove = { "password" } },
 --   }
 --
--- Dead letters are not masked: they are stored as they were sent.
+-- The topic's dead letters get the same mask.
 --
 -- By default the topic never has the fields. With on = "fetch" they are stored,
 -- and hidden from all consumers but those in except = { "Role:support" }. A

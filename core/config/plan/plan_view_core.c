@@ -80,33 +80,12 @@ static bool plan_source_is_compacted(const struct plan_work *work,
     return (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
 }
 
-/* Whether the view shows dead letters as they are. If it or its source hides
- * something, exposure_core.c checks whether that is enough. */
-static bool plan_shows_whole_letters(const struct plan_work *work,
-                                     const struct plan_item *item)
-{
-    const struct settings_topic *source =
-        settings_find_topic(work->input->settings, item->view.source);
-
-    return !str_is_null(topic_name_without_dlq(item->view.source)) &&
-           item->lineup->count == 0 &&
-           item->view.wanted->view->select.count == 0 &&
-           (source == NULL || source->serializers == NULL ||
-            source->serializers->count == 0);
-}
-
 static void plan_warn_of_view(const struct plan_work *work,
                               struct plan_item *item)
 {
     int64_t failed = plan_failures_count(work->input->failures, item->name,
                                          ATTACHMENT_SERIALIZER, work->arena);
 
-    if (str_is_null(item->definition_now) &&
-        plan_shows_whole_letters(work, item)) {
-        plan_warn(work->arena, item,
-                  STR_LIT("dead letters are not masked, and an ACL with a "
-                          "prefix or \"*\" allows reading this view of them"));
-    }
     if (failed > 0 && item->view.wanted->view->stops_on_error &&
         str_eq(plan_member(item->definition_now, STR_LIT("on_error")),
                STR_LIT("skip"))) {
