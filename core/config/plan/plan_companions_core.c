@@ -57,13 +57,15 @@ static bool companions_have_view(const struct plan_work *work, struct str name)
     return false;
 }
 
-/* A topic stays if it is declared, protected or in use. */
+/* A topic stays if it is declared, protected or in use. file and line: of the
+ * owner's declaration. */
 static void companions_delete(struct plan_work *work, const char *owner,
-                              const char *suffix)
+                              const char *suffix, const char *file, int line)
 {
     const struct topic *topic =
         topics_find(&work->input->state->topics,
                     arena_printf(work->arena, "%s%s", owner, suffix));
+    struct plan_item *item;
 
     if (topic == NULL || topic_is_view(topic) || topic_is_protected(topic) ||
         mirror_is_read_only(topic->settings.mirror) ||
@@ -74,8 +76,10 @@ static void companions_delete(struct plan_work *work, const char *owner,
         !companions_lose_owner(work, str_of(owner))) {
         return;
     }
-    plan_add_topic(work, PLAN_DELETE, NULL, topic, NULL)->why =
-        arena_printf(work->arena, "it goes with %s", owner);
+    item = plan_add_topic(work, PLAN_DELETE, NULL, topic, NULL);
+    item->why = arena_printf(work->arena, "it goes with %s", owner);
+    item->file = file;
+    item->line = line;
 }
 
 void plan_delete_companions(struct plan_work *work)
@@ -83,16 +87,21 @@ void plan_delete_companions(struct plan_work *work)
     const struct settings *settings = work->input->settings;
 
     for (size_t i = 0; i < settings->topic_count; i++) {
-        if (settings->topics[i].absent) {
-            companions_delete(work, settings->topics[i].name, ".dlq");
+        const struct settings_topic *wanted = &settings->topics[i];
+
+        if (wanted->absent) {
+            companions_delete(work, wanted->name, ".dlq", wanted->file,
+                              wanted->line);
         }
     }
     for (size_t i = 0; i < settings->pipeline_count; i++) {
         const struct settings_pipeline *wanted = &settings->pipelines[i];
 
         if (wanted->absent) {
-            companions_delete(work, wanted->name, ".dlq");
-            companions_delete(work, wanted->name, PIPELINE_STATE_SUFFIX);
+            companions_delete(work, wanted->name, ".dlq", wanted->file,
+                              wanted->line);
+            companions_delete(work, wanted->name, PIPELINE_STATE_SUFFIX,
+                              wanted->file, wanted->line);
         }
     }
 }

@@ -119,10 +119,9 @@ def test_the_life_of_a_pipeline(site, start_broker):
     gone += pipeline("state = 'absent'")
     assert "[needs --allow-delete]" in site.plan(gone)[0]
     site.run("plan", "--allow-delete", "--force", "--out", "saved", code=2)
-    assert "Applied 2 changes." in site.run("apply", "saved")
+    assert "Applied 4 changes." in site.run("apply", "saved")
     assert site.rows(NAMES) == []
-    assert site.rows("select name from topics order by 1") == [
-        ("a",), ("p.dlq",), ("p.state",)]
+    assert site.rows("select name from topics order by 1") == [("a",)]
 
 
 def test_one_apply_orders_topics_views_and_pipelines(site, start_broker):
@@ -141,7 +140,7 @@ def test_a_pipeline_waits_for_the_mask_of_its_source(site, start_broker,
     site.start(start_broker, masked)
     (site.path / "other.lua").write_text(
         "topics = { a = { serializers = false } }")
-    site.run("apply", "--yes", "--config", "other.lua")
+    site.run("apply", "--yes", "--config", "other.lua", "--allow-reveal")
     assert '"a" differs from the file' in hang_up(site, masked + pipeline())
 
     monkeypatch.setenv("ONLY_HERE", "1")

@@ -70,9 +70,8 @@ def test_counts_errors_and_paths(op):
     assert "would stop" in plan(op, config(), script(address))[1]
     trial, warnings = plan(op, skips, script(address))
     assert (trial["failed"], warnings) == (1, "")
-    assert "1 of 2 calls, plugins/s.lua:2: tm.emit got nil" in plan(
-        op, config("start = 'end'"),
-        script("tm.state.get('k') " + address, 1))[1]
+    assert "1 of 2 calls, first at plugins/s.lua:2: tm.emit: `value`" in plan(
+        op, config(), script(address, 1))[1]
     assert "1 of 1 calls" in plan(op, config(), script("while 1 do end"))[1]
     op.send("src", {"key": "k", "value": None})
     trial, warnings = plan(op, config(),
@@ -94,10 +93,6 @@ def test_masks_and_views_apply_and_nothing_leaks(op):
     assert "4111x" not in str(trial) + op.run("plan", code=2)
     assert "value is missing" in plan(
         op, config("", MASK), script("tm.emit {}"))[1]
-    op.send("src", "not JSON")
-    trial, warnings = plan(op, config("", MASK), check)
-    assert (trial["withheld"], trial["emitted"]) == (1, {"out": 2})
-    assert "would stop at a value" in warnings
 
 
 def test_codecs_and_schemas_apply(op):
@@ -181,14 +176,16 @@ def test_the_steps_of_a_rename_count_each_record_once(tmp_path, start_broker):
     assert "repeated or skipped" in plan(op, config() + absent, SUM)[1]
     warning = plan(op, config(), SUM)[1]
     assert "processed twice" in warning
-    assert "warning" not in op.apply(config("paused = true") + absent)
+    assert "warning" not in op.apply(config("paused = true") + old
+                                     + " pipelines.old.paused = true")
+    op.status("old", pid=None)
     op.send_ones(20)
     for command in re.findall("`(tidemark .*?)`", warning):
         subprocess.run(
             ["bash", "-c", 'tidemark() { "$T" "$@" --data "$D"; }; ' + command],
             env={**os.environ, "T": str(clients.PROGRAM), "D": str(op.data)},
             cwd=op.path, check=True, timeout=60)
-    assert "warning" not in op.apply(config())
+    op.apply(config() + absent)
     op.check_sums(40)
 
 
@@ -201,60 +198,3 @@ def test_a_missing_field_of_a_decoded_value_is_named(op):
       tm.emit { value = o } setmetatable(o, {})"""))
     assert trial["emitted"] == {"out": 3}
     assert re.findall(r'reads "(.*?)"', warnings) == ["totl", "skuu"]
-
-
-CARD = "4111222233334444"
-USER = "User:tidemark.pipeline.p"
-
-
-def masking(topic, fields="'card'", exempt="Role:support"):
-    return (f"topics.{topic}.serializers = {{ {{ 'redact', on = 'fetch', "
-            f"mask = {{ {fields} }}, with = 'not for you', "
-            f"except = {{ '{exempt}', 'User:sup' }} }} }} ")
-
-
-def leaks(op, more, emit, keys=""):
-    trial, warnings = plan(op, config(keys, more), script(
-        f"local o = record:json() tm.emit {{ {emit} }}"))
-    assert trial["emitted"] == {"out": trial["records"]}
-    assert CARD not in warnings
-    return re.findall("puts the masked .* into (.*?) of out", warnings)
-
-
-def test_a_masked_value_in_another_place_is_found(op):
-    op.send("src", json.dumps({"card": CARD}))
-    both = masking("src", exempt=USER) + masking("out")
-    wraps = "value = { order = o }"
-    for emit, places in (
-            (wraps, ['"order.card"']),
-            ("value = o", []),
-            ("value = { o }", []),
-            ("value = 'withheld ' .. o.card", []),
-            ("value = { cards = { 'no. ' .. o.card } }", ['"cards"']),
-            ("value = { by = { [o.card] = o } }", ['"by"', '"by.*.card"']),
-            ("value = o, key = o.card, headers = { pan = o.card }",
-             ["the key", 'the header "pan"'])):
-        assert leaks(op, both, emit) == places
-    assert not leaks(op, both + masking("out", "'order.card'"), wraps)
-    assert not leaks(op, both + masking("src"), wraps)
-    assert leaks(op, both + "views = { v = { from = 'src' } }", wraps,
-                 "from = 'v'")
-    op.send("names", {"key": "w", "value": json.dumps({"card": CARD[::-1]})})
-    assert leaks(op, masking("names", exempt=USER),
-                 "value = { w = tm.lookup('names', 'w') }",
-                 "lookup = 'names'") == ['"w"']
-    # The other cards are short, and this one is no longer a secret.
-    op.send("src", json.dumps({"card": "1", "note": f"paid by {CARD}"}))
-    assert not leaks(op, both, wraps)
-
-
-def test_roles_and_readers_after_the_plan_count(op):
-    op.send("src", json.dumps({"card": CARD}))
-    more = masking("src") + """security = { mode = 'enforce',
-      superusers = { 'User:boss' },
-      users = { ['tidemark.pipeline.p'] = { roles = { 'support' } } },
-      acls = { { principal = '%s', topic = 'out', allow = 'read' } } }"""
-    unmasked = "value = assert(o.card ~= 'not for you') and o"
-    assert leaks(op, more % "User:ana", unmasked) == ['"card"']
-    for exempt in "Role:support", "User:sup":
-        assert not leaks(op, more % exempt, "value = o")

@@ -110,14 +110,14 @@ def test_an_edit_takes_effect_and_removed_plugins_are_logged(own, how):
     own.apply_elsewhere()
     own.config(OWN + """
         topics.a.partitioner = { 'first', on_error = 'reject' }
-        topics.js.serializers = { { 'check', on_error = 'drop' } }
+        topics.js.serializers = { { 'check', on_error = 'drop' }, %s }
         topics.old.partitions = 2
-        groups.g = nil""")
+        groups.g = nil""" % MASK)
     told = own.read_again(how)
     assert own.stored() == [("a", "first"), ("b", "first"), ("js", "check"),
-                            ("old", "check"), ("old", "exists")]
-    for line in ('removed the serializer redact from topic "js"',
-                 'removed the partitioner last from topic "a"',
+                            ("js", "redact"), ("old", "check"),
+                            ("old", "exists")]
+    for line in ('removed the partitioner last from topic "a"',
                  'removed the assignor share from groups "g"'):
         assert line in told
 
@@ -273,10 +273,14 @@ def test_a_mask_that_is_added_with_the_upgrade_is_attached(own):
     assert ("js", "redact") not in own.stored()
 
 
-def test_an_edit_that_changes_the_options_of_a_mask_is_a_warning(own):
+def test_an_edit_that_weakens_a_mask_is_left_out(own):
     own.apply_elsewhere()
     other = MASK.replace("email", "phone")
     own.config(OWN + f"topics.js.serializers = {{ 'check', {other} }}")
+    assert re.search('no longer hides "email".*--allow-reveal',
+                     own.read_again("sighup"))
+    wider = MASK.replace("'email'", "'email', 'phone'")
+    own.config(OWN + f"topics.js.serializers = {{ 'check', {wider} }}")
     assert re.search('warn.*options of the serializer redact of topic "js"',
                      own.read_again("sighup"))
 

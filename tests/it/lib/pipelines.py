@@ -49,7 +49,8 @@ class Operator:
         for name, text in plugins.items():
             (self.path / "plugins" / f"{name}.lua").write_text(text)
         (self.path / "config.lua").write_text(config)
-        return self.run("apply", "--yes", "--allow-delete", "--force")
+        return self.run("apply", "--yes", "--allow-delete", "--force",
+                        "--allow-reveal")
 
     def send(self, topic, *records, partition=None):
         """records: values, or dicts as `produce --records` takes them."""

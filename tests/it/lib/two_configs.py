@@ -52,6 +52,6 @@ def apply(folder, data, config=NEWER):
     (folder / "config.lua").write_text(config)
     done = subprocess.run(
         [clients.PROGRAM, "apply", "--yes", "--allow-delete", "--force",
-         "--data", data], cwd=folder, text=True, capture_output=True,
-        timeout=100, check=False)
+         "--allow-reveal", "--data", data], cwd=folder, text=True,
+        capture_output=True, timeout=100, check=False)
     assert done.returncode == 0, done

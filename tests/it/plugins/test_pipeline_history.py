@@ -115,16 +115,16 @@ def test_each_foreign_write_to_the_state_stops_it(start, settings):
 def test_changes_of_its_definition_and_topics_do_not_stop_it(op):
     op.topics += ", src2 = {}, out2 = {}"
     op.declare().count_to(10)
-    for op.keys in ("from = 'src2', to = 'out2', processor = 'sum'", COPY,
+    for op.keys in ("from = 'src2', to = 'out2', processor = 'sum'",
                     Tally.keys):
         op.declare().status(state="running")
     op.count_to(20)
     op.remove()
     assert op.rows("sql", "select * from pipeline_checkpoints") == []
-    for topic in "src", "out", "p.dlq":
+    for topic in "src", "out":
         op.run("topic", "delete", topic, "--yes")
     op.declare().send_ones(10)
-    assert op.wait_output(10) == ["3"] * 10
+    assert op.wait_output(10) == ["1"] * 10
     assert_never_stopped(op.broker.log())
 
 

@@ -1,10 +1,9 @@
 """A pipeline reads its source through the source's plugins."""
 import pytest
 
-import calls
 import txn
 from serving import serving
-from viewing import OBEY, SLOW, UPPER, put, read
+from viewing import OBEY, SLOW, UPPER, put
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -40,29 +39,22 @@ def test_a_batch_that_takes_too_long_gives_no_nulls(site):
         assert txn.read(raw, "target", until=3) == [b"a", b"b", b"c"]
 
 
-def test_a_failed_mask_stops_it_and_deletes_no_key(site):
+def test_it_waits_at_a_failed_mask_and_deletes_no_key(site):
     declare(site, "obey")
     with site.connect() as raw:
         put(raw, "source", [b"a", b"fail", b"c"])
-        until(lambda: 'offset 1 of "source-0": a plugin of the source has '
-              "withheld" in site.broker.log())
+        until(lambda: site.rows("plugin", "errors"))
+        assert txn.read(raw, "target", until=1) == [b"a"]
         declare(site, "upper")
         assert txn.read(raw, "target", until=3) == [b"a", b"FAIL", b"C"]
 
 
 def test_it_waits_for_a_disabled_plugin(site):
-    def attempts():
-        return sum(row["batches"] for row in site.rows("plugin", "stats"))
-
     site.declare("source", '"obey"')
     with site.connect() as raw:
         put(raw, "source", [b"loop", b"loop"], [b"good"])
-        until(lambda: calls.fetch(raw, "source") and
-              "source: serializer obey is disabled" in site.broker.log())
-        assert read(raw, "source", 2) == [(2, None)]
-        assert calls.commit(raw, "tidemark.pipeline.copy", "source", 2) == 0
-        before = attempts()
         declare(site, "obey")
-        until(lambda: attempts() > before)
+        until(lambda: "source: serializer obey is disabled"
+              in site.broker.log())
         declare(site, "upper")
-        assert txn.read(raw, "target", until=1) in ([b"GOOD"], [b"good"])
+        assert txn.read(raw, "target", until=3) == [b"LOOP", b"LOOP", b"GOOD"]

@@ -434,14 +434,14 @@ def test_a_rejected_record_stops_exactly_there_and_a_reset_skips_it(op, out):
     assert op.values("out", 501) == [str(i) for i in range(501)]
 
 
-def test_a_reset_needs_a_pause_and_keeps_the_state_unless_it_is_deleted(op):
+def test_a_reset_needs_a_pause_and_clears_the_state(op):
     reset = "group", "reset", GROUP, "--to", "first", "--yes"
     op.apply(config(), s=SUM)
     op.send_ones(1)
     op.read("out", 1)
     assert "paused = true" in op.run(*reset, code=1)
     op.run("consume", "src", "--group", GROUP, code=1)
-    for sums in ["1", "2"], ["1", "2", "1"]:
+    for sums in ["1", "1"], ["1", "1", "1"]:
         op.apply(config("processor = 's', paused = true"))
         op.run(*reset)
         if len(sums) == 3:

@@ -265,7 +265,7 @@ MASKS = ["a", "a.b", "b.c", "c.a", "lab.samples", "a/b", "a->c", "b;c",
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_plan_knows_what_redact_hides(tmp_path, start_broker, seed):
-    """It warns of a partitioner exactly if that would get the mask."""
+    """It refuses a partitioner exactly if that would get the mask."""
     luck = random.Random(seed)
     op = Operator(tmp_path, start_broker().dir())
     inner = {name: f"<{name}>" for name in [*NAMES, "1", "2"]}
@@ -291,6 +291,6 @@ def test_a_plan_knows_what_redact_hides(tmp_path, start_broker, seed):
     (op.path / "config.lua").write_text(
         config("partitioner = { 'by-field', field = '%(path)s' },"))
     warned = {int(n) for n in re.findall(
-        r"by-field decides by .* but t(\d+) masks", op.run("plan", code=2))}
+        r"by-field decides by .* but t(\d+) masks", op.run("plan", code=1))}
     assert 5 < len(hidden) < 60
     assert not [cases[n] for n in warned ^ hidden]

@@ -46,7 +46,8 @@ def site(tmp_path_factory):
     (folder / "config.lua").write_text(CONFIG)
     with secure.running(CONFIG=str(folder / "config.lua")) as started:
         started.add_user("shop")
-        started.add_user("helper", "--role", "support", "--role", "eu")
+        started.add_user("helper", "--role", "support", "--role", "eu",
+                         "--allow-reveal")
         with started.connect(BOSS) as boss:
             acls.create(boss, acl("shop", WRITE, "notes"),
                         acl("shop", WRITE, "users"),
