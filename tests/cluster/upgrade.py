@@ -965,8 +965,10 @@ def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
     cluster.produce("plain", [b"not JSON", b'{"id":1}'])
     cluster.produce("people", [b'{"email":"a"}'])
     assert values(cluster, "picky") == [b"kept"]
-    assert one.cli("consume", "some", "--to", "end").stdout == '{"id":1}\n'
-    assert one.cli("consume", "out", "--count", "1").stdout == '{"email":"a"}\n'
+    data = "--data", one.data
+    for topic, value in ("some", '{"id":1}'), ("out", '{"email":"a"}'):
+        assert one.cli("consume", topic, "--count", "1", *data
+                       ).stdout == value + "\n"
 
     assert "open" in one.cli("apply", "--yes", status=1).stdout
     config = one.folder / "config.lua"
@@ -976,7 +978,7 @@ def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
     one.cli("apply", "--yes", "--allow-reveal")
     assert "From the next apply on" not in one.cli("plan").stdout
     assert "it always fails" in one.cli(
-        "produce", "picky", "x", status=1).stderr
+        "produce", "picky", "x", *data, status=1).stderr
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):
