@@ -67,20 +67,25 @@ static void load_keep_files(struct plugin_taken *p,
     p->out->spec.files_count = files->count;
 }
 
-/* Whether only the last folder, that of the shipped plugins, has the file. */
-static bool load_is_shipped(const struct plugin_taken *p, struct str name)
+/* Whether the last folder, that of the shipped plugins, has the same texts. In
+ * a clone of the repository, the config's own folder has them too. */
+static bool load_is_shipped(const struct plugin_taken *p,
+                            const struct plugin_files *files)
 {
     const struct settings_folders *folders = &p->work->out->plugins;
+    struct plugin_files shipped;
+    struct why why;
+    bool is_same =
+        folders->count > 0 && p->plugin->kind == VALUE_TEXT &&
+        plugin_files_find(disk_real(), &folders->items[folders->count - 1], 1,
+                          p->plugin->text, p->work->complaints.arena, &shipped,
+                          &why) == ERR_NONE &&
+        shipped.count == files->count;
 
-    for (size_t i = 0; i + 1 < folders->count; i++) {
-        struct str file = arena_printf(p->work->complaints.arena, "%s/%.*s.lua",
-                                       folders->items[i].path, STR_ARG(name));
-
-        if (disk_exists(disk_real(), file.ptr)) {
-            return false;
-        }
+    for (int32_t i = 0; is_same && i < files->count; i++) {
+        is_same = str_eq(shipped.items[i].text, files->items[i].text);
     }
-    return true;
+    return is_same;
 }
 
 static enum err load_find_files(struct plugin_taken *p,
@@ -98,7 +103,6 @@ static enum err load_find_files(struct plugin_taken *p,
         return load_read_inline(p, files, why);
     }
     entry = settings_find_source(p->work, key);
-    p->out->is_shipped = entry == NULL && load_is_shipped(p, key);
     return entry != NULL ? settings_read_source(p->work, key, entry, files, why)
                          : plugin_files_find(disk_real(), out->plugins.items,
                                              out->plugins.count, key,
@@ -137,6 +141,7 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
     err = load_find_files(p, &files, why);
     if (!err) {
         load_keep_files(p, &files);
+        p->out->is_shipped = load_is_shipped(p, &files);
     }
     if (!err && p->work->input->sender != NULL) {
         settings_send_plugin(p->work->input->sender, load_key(p), &files);

@@ -27,6 +27,7 @@ struct keys_job {
     /* Of the new partitioner: */
     struct key_spread spread;
     int32_t clients_move; /* moved records that it leaves to their clients */
+    int32_t rejected;     /* records */
     bool reads_index_0;
 };
 
@@ -167,6 +168,7 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
 
     if (job->shares != NULL) {
         keys_add_share(job->shares, after);
+        job->rejected += after == PLUGIN_REJECTED;
         return;
     }
     /* A record without a key has an order only if plugins give it a place. */
@@ -357,6 +359,13 @@ static void keys_report_trial(const struct keys_job *job, bool may_quote,
                 arena,
                 "the partitioner would fail for %d of the last %d records",
                 job->shares->failed, job->shares->records));
+    }
+    if (job->rejected > 0) {
+        plan_warn(arena, item,
+                  arena_printf(
+                      arena,
+                      "the partitioner would reject %d of the last %d records",
+                      job->rejected, job->shares->records));
     }
     if (job->shares->failed > 0) {
         plan_errors_warn(plugin, may_quote, item, arena);

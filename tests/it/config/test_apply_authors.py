@@ -37,7 +37,7 @@ def test_each_change_has_its_user_host_and_file(site):
     rows = [json.loads(line) for line in out.splitlines()]
     host, file = socket.gethostname(), f"{site.path}/config.lua"
     assert {(r["by_address"], r["by_file"]) for r in rows} == {(host, file)}
-    first = "first#1 mode=live on_error=keep apply_to=all"
+    first = "first#1 mode=live on_error=reject apply_to=all"
     deal = "deal#1 mode=live on_error=fallback"
     both = "; ".join(f"{name}#1 mode=live on_error=reject on_fetch_error=null"
                      for name in ("check", "flip"))

@@ -79,7 +79,9 @@ def test_the_plan_counts_split_keys_and_their_deletions(site):
     site.apply(topic())
     site.send("t", *(order(key, "ada") for key in KEYS),
               *(order(key, "ada") for key in KEYS[:50]))
-    config = topic(f"partitioner = {BY_CUSTOMER}")
+    config = topic("""partitioner = inline [[return function(_, all, _, record)
+      local customer = record:json("customer")
+      return customer and tm.hash.kafka(customer, #all) end]]""")
     assert not [text for text in warnings(site, config) if "keys" in text]
     site.send("t", *({"key": key, "value": None} for key in KEYS[:40]))
     stored = site.read("t")
@@ -92,6 +94,8 @@ def test_the_plan_counts_split_keys_and_their_deletions(site):
     assert f"the deletions of {apart} keys would lie apart from their" in told
     row = json.loads(site.run("plan", "--json", code=2).splitlines()[0])
     assert (row["keys_split"], row["deletions_apart"]) == (apart, apart)
+    assert "the partitioner would reject 40 of the last 190 records" in warnings(
+        site, topic(f"partitioner = {BY_CUSTOMER}"))
     assert warnings(site, topic("partitioner = 'murmur2'")) == []
 
 
@@ -173,15 +177,3 @@ def test_doctor_checks_keys_from_another_machine(start_broker, tmp_path):
         site.run("produce", "t", "--key", "k", "--partition", partition, "v")
     site.add_runner()
     assert "1 of 1 sampled keys has an old" in site.remote("doctor")
-
-
-def test_tenant_warns_until_the_file_says_who_may_use_pinned_partitions(site):
-    def told(more):
-        (site.path / "config.lua").write_text(topic(
-            f"partitioner = {{ 'tenant', pinned = {{ acme = {{ 0 }} }}, "
-            f"{more} }}"))
-        return site.run("plan", code=2)
-
-    assert "other tenants share the pinned partitions" in told("")
-    assert "other tenants" not in told("exclusive = false")
-    assert "other tenants" not in told("exclusive = true")

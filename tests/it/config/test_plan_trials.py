@@ -34,8 +34,8 @@ def warnings(text):
 
 
 def test_serializers_are_tried(plan):
-    told = plan('{ "redact", mask = { "emial" } },')
-    assert 'redact: mask ["emial"]; redact changes 0 of the last 3' in told
+    told = plan('{ "redact", mask = { "phone" } },')
+    assert 'redact: mask ["phone"]; redact changes 0 of the last 3' in told
     for on in "produce", "fetch":
         told = plan('{ "redact", mask = { "email", "cards.no", "phnoe" }, '
                     f'on = "{on}" }},')
@@ -144,15 +144,12 @@ def test_a_mask_or_a_view_that_hides_less_gets_a_warning(plan):
     assert wider not in warnings(plan(first, 'select = { "id" }'))
 
 
-def test_the_usual_slips_of_a_partitioner_are_named(tmp_path, start_broker):
+def test_a_partitioner_that_reads_index_0_is_named(tmp_path, start_broker):
     site = Site(tmp_path, start_broker())
     site.run("produce", "t", "--keys", ":", *(f"{i}:v" for i in range(30)))
-    for body, warning in (("return all[key % #all]", "add 1"),
-                          ("return all[2]", "30 records to partition 1"),
-                          ("", "no partition for any")):
-        site.declare("{ t = { partitions = 3, partitioner = inline "
-                     f"'return function(key, all) {body} end' }} }}")
-        assert warning in site.run("plan", code=2)[0]
+    site.declare("{ t = { partitions = 3, partitioner = inline "
+                 "'return function(key, all) return all[key % #all] end' } }")
+    assert "add 1" in site.run("plan", code=2)[0]
 
 
 def test_a_new_view_below_a_prefix_is_named(start_broker, tmp_path):

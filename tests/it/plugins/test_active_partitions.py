@@ -143,7 +143,7 @@ def test_every_load_has_the_active_count(served, topic):
     send_keys(served, topic)
     assert homes(served, topic) == dict.fromkeys(KEYS, 2)
     assert "Applied 2 changes" in declare(
-        served, topic, '{ "only-three", on_error = "reject" }', shadow,
+        served, topic, '{ "only-three", on_error = "keep" }', shadow,
         partitions=16)
 
 

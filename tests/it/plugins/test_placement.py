@@ -20,6 +20,7 @@ pytestmark = pytest.mark.ours
 
 NOT_LEADER, POLICY_VIOLATION = 6, 44
 SPIN = "local function spin(n) for _ = 1, n do end end\n"
+KEEPS_LOOPS = '{ "loops", on_error = "keep" }'
 PLUGINS = {
     # About 15 microseconds for a record, of the 20 that it may take.
     "costly": SPIN + """return function(key, all)
@@ -120,7 +121,7 @@ def test_a_batch_of_many_turns_is_placed(served, topic, plugin):
 
 
 def test_looping_records_fail_alone_and_doctor_reports_them(served, topic):
-    declare(served, topic, '"loops"')
+    declare(served, topic, KEEPS_LOOPS)
     ledger = by_number(topic)
     with served.connect() as raw:
         for keys in [[1, -1, 2]] * 10 + [[-1, 1, -2, 2, -3, 3] * 30, range(99)]:
@@ -140,7 +141,7 @@ def test_an_endless_script_holds_up_only_its_own_producer(served, topic):
     """The looping batch needs minutes. Deleting its topic ends it."""
     other = f"{topic}-other"
     for name in topic, other:
-        declare(served, name, '"loops"')
+        declare(served, name, KEEPS_LOOPS)
     with served.connect() as bad, served.connect() as good:
         first = calls.producer_id(bad)
         bad.send("Produce", 9, **calls.to_produce(topic, batch(
@@ -160,7 +161,7 @@ def test_an_endless_script_holds_up_only_its_own_producer(served, topic):
 
 def test_a_batch_that_its_plain_producer_has_given_up_is_not_stored(
         served, topic):
-    declare(served, topic, '"loops"')
+    declare(served, topic, KEEPS_LOOPS)
     with served.connect() as raw:
         answer = raw.call("Produce", 9, **calls.to_produce(
             topic, batch([b"v"] * 50_000, key=b"-1"), timeout_ms=1))
@@ -197,7 +198,8 @@ def test_producers_wait_while_the_plugin_is_not_loaded(tmp_path):
         assert [part["ErrorCode"] for part in parts.values()] == [
             NOT_LEADER, 0, NOT_LEADER]
         assert "could not be loaded" in parts["keep"]["ErrorMessage"]
-        assert "its producers wait" in findings(served, "keep")[0]["text"]
+        for word in "keep", "reject":
+            assert "its producers wait" in findings(served, word)[0]["text"]
         ledger = by_number("keep")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             sending = [
@@ -221,7 +223,7 @@ def test_producers_wait_while_the_plugin_is_not_loaded(tmp_path):
 def test_one_setting_multiplies_the_time_limits(tmp_path, factor, home):
     with serving(tmp_path, PLUGINS,
                  **{"limits.plugin_time_factor": factor}) as served:
-        declare(served, "t", '"slow"')
+        declare(served, "t", '{ "slow", on_error = "keep" }')
         with served.connect() as raw:
             calls.append(raw, "t", batch([b"v"]))
             assert stored(raw, "t", home) == [b"v"]

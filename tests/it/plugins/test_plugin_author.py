@@ -82,7 +82,7 @@ groups = { ["nosy*"] = { assignor = { "nosy", first = 2 } },
            ["claims*"] = { assignor = { "nosy" } } }
 topics = {
   t = { partitions = 3 },
-  noisy = { serializers = { "noisy" } },
+  noisy = { serializers = { { "noisy", on_fetch_error = "pass" } } },
   picky = { partitions = 1, serializers = { "obeys" }, partitioner = "diverts",
     config = { ["cleanup.policy"] = "compact", ["max.message.bytes"] = 1000 } },
   keyed = { partitioner = { "greedy", on_error = "murmur2" },
@@ -384,7 +384,8 @@ def test_the_broker_logs_and_names_the_record(broker):
     until(lambda: 'debug plugin noisy: saw {"n":1}' in broker.broker.log(), 120)
     assert 'saw {"n":0}' not in broker.broker.log()
     assert "splitting a record into several" in broker.broker.log()
-    assert [r["value"] for r in broker.consume("noisy")] == ['{"n":0}', None]
+    assert [r["value"] for r in broker.consume("noisy")] == [
+        '{"n":0}', '{"n":1}']
     wait_rows(broker.broker, "select distinct key, offset from plugin_errors "
               "where topic = 'noisy'", [("b", 1)])
     assert {(r["key"], r["offset"]) for r in broker.rows("plugin", "errors")

@@ -21,8 +21,8 @@ OTHERS = ["{}", "[1]", "7", "null"]
 # k routed by a key, ! failed with a reason.
 EXPECTED = {
     "README big-customer": ("customer", "92------ -- ---"),
-    "PARTITIONERS by-customer": ("customer.id", "12221!!! -- ---"),
-    "PARTITIONERS by-customer-v2": ("customer.id", "90003!!! -- ---",
+    "PARTITIONERS by-customer": ("customer.id", "12221!!! -- -!!"),
+    "PARTITIONERS by-customer-v2": ("customer.id", "90003!!! -- -!!",
                                     "vip=42"),
     "SERIALIZERS has-id": ("id", "-------- rr rrr"),
     "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
@@ -35,7 +35,7 @@ EXPECTED = {
     "schemas ticket": ("country", "000!!!00 00 0!!"),  # without lookups
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
-    "templates partitioner": ("country", "12------ -- ---"),
+    "templates partitioner": ("country", "12------ -- -!!"),
     "templates serializer": ("id", "-------- rr rrr"),
     "templates view": ("total", "dddd-ddd dd ddd"),
     "playground add-field": ("size", "cccccccc cc ddd"),
@@ -44,7 +44,7 @@ EXPECTED = {
     "playground by-country": ("country", "12------ -- ---"),
     "plugins by-field": ("id", "122215!! -- -!!", "field=id"),
     "plugins by-key": ("id", "kkkkkk!! -- -!!", "field=id"),
-    "plugins by-region": ("region", "12222222 22 222", "regions.ada=1",
+    "plugins by-region": ("region", "12222222 22 2!!", "regions.ada=1",
                           "other=2"),
 }
 

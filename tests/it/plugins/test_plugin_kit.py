@@ -207,7 +207,8 @@ def test_replay_reads_a_topic_and_counts_moves(kit, bootstrap, create, topic):
 def test_a_broker_tells_what_its_plugins_do(kit, start_broker):
     kit.plugin("other", "return function() end")
     (kit.path / "config.lua").write_text(
-        "topics = { a = { partitions = 3, partitioner = 'by-country' },\n"
+        "topics = { a = { partitions = 3,\n"
+        "    partitioner = { 'by-country', on_error = 'keep' } },\n"
         "  b = { partitions = 1, partitioner = { 'other', mode = 'shadow' } }"
         "}")
     broker = start_broker(CONFIG=str(kit.path / "config.lua"))

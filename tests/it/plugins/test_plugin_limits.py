@@ -226,7 +226,8 @@ def test_huge_records_affect_no_other_record(served, raw, topic, plugin):
 
 
 def test_long_words_affect_no_other_record(served, raw, topic):
-    declare(served, topic, 'partitions = 2, partitioner = "mails"')
+    declare(served, topic, 'partitions = 2, partitioner = { "mails", '
+            'on_error = "keep" }')
     append(raw, topic, *[batch([b"a" * 10_000])] * 4)
     send(served, topic, [b"ada@example.com"])
     assert stored(raw, topic, 1) == [b"ada@example.com"]
@@ -287,7 +288,8 @@ def test_a_compacted_topic_has_no_fallback_for_a_limit(
 
 
 def test_a_partitioner_rejects_records(served, raw, topic):
-    declare(served, topic, 'partitions = 2, partitioner = "judge"')
+    declare(served, topic, 'partitions = 2, partitioner = { "judge", '
+            'on_error = "keep" }')
     part = produce(raw, topic, batch([b"a", b"bad 1", b"fail", b"bad \xff"]))
     assert part["ErrorCode"] == INVALID_RECORD
     place = "rejected by partitioner judge: plugins/judge.lua:3: "

@@ -133,9 +133,11 @@ def site(tmp_path_factory):
         topics = {
           zero = { partitions = 3,
                    partitioner = { "zero", on_error = "reject" } },
-          place = { partitioner = "place" }, many = { partitioner = "place" },
+          place = { partitioner = { "place", on_error = "keep" } },
+          many = { partitioner = { "place", on_error = "keep" } },
           produce = { serializers = { { "on_produce", on_error = "pass" } } },
-          fetch = { serializers = { "on_fetch" } } }""")
+          fetch = { serializers = {
+            { "on_fetch", on_fetch_error = "pass" } } } }""")
         one.run("apply", "--yes")
         yield one
 

@@ -186,7 +186,7 @@ def test_an_endless_plugin_is_ended_though_the_config_has_run_its_close(folder):
     folder.plugin("endless", "return { api = 1, close = function() end,\n"
                   "partition = function() while true do end end }")
     folder.config("topics = { a = { partitions = 3,\n"
-                  "  partitioner = 'endless' } }")
+                  "  partitioner = { 'endless', on_error = 'keep' } } }")
     folder.start()
     assert folder.home("a") == 0
     assert "endless failed for 1 of 1 records" in folder.broker.log()
@@ -198,7 +198,7 @@ def test_a_stored_plugin_that_cannot_be_loaded_does_what_on_error_says(folder):
     folder.config("topics = {\n"
                   "a = { partitions = 3, partitioner = 'large' },\n"
                   "b = { partitions = 3, partitioner = { 'large',\n"
-                  "  on_error = 'reject' } } }")
+                  "  on_error = 'murmur2' } } }")
     folder.start()
     assert folder.home("a") == folder.home("b") == 2
     folder.config("limits = { plugin_memory = '256KiB' }")
@@ -207,7 +207,7 @@ def test_a_stored_plugin_that_cannot_be_loaded_does_what_on_error_says(folder):
                      folder.broker.log())
     with Connection(folder.broker.bootstrap) as raw:
         assert [produce(raw, topic, records.batch([b"v"]))["ErrorCode"]
-                for topic in "ab"] == [6, 44]
+                for topic in "ab"] == [6, 0]
 
 
 def test_a_topic_that_a_client_creates_again_keeps_its_plugin(folder):

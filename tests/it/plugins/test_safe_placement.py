@@ -7,6 +7,7 @@ from pathlib import Path
 import confluent_kafka
 import pytest
 
+from clients import ROOT
 from plugin_folders import Served, goes_to
 from waiting import until
 
@@ -74,10 +75,14 @@ def test_only_an_apply_replaces_the_former_default(site: Served) -> None:
     assert send(site, UNREADABLE) == 40
 
 
-def test_only_an_apply_brings_new_shipped_code(site: Served) -> None:
+@pytest.mark.parametrize("is_clone", (False, True))
+def test_only_an_apply_brings_new_shipped_code(
+        site: Served, is_clone: bool) -> None:
     site.plugin("crc32", goes_to(5))
     start(site, '"crc32"')
     (site.path / "plugins/crc32.lua").unlink()
+    if is_clone:
+        site.plugin("crc32", (ROOT / "plugins/crc32.lua").read_text())
     site.broker.restart()
     site.hang_up("again")
     assert send(site, events(40)) == 0
