@@ -45,7 +45,7 @@ def test_letters_are_grouped_fixed_and_replayed(broker, raw, console):
 
     page.get_by_role("button", name="Replay…").click()
     expect(tile(page, "Would be sent")).to_have_text("2")
-    expect(tile(page, "The fix fails")).to_have_text("1")
+    expect(tile(page, "Would fail again")).to_have_text("1")
     expect(page.locator("dialog .command")).to_contain_text(
         f"tidemark dlq replay {topic} --fix plugins/fix.lua")
     assert broker.run("consume", topic, "--to", "end") == ""
@@ -67,7 +67,7 @@ def test_a_masked_letter_needs_a_choice(broker, raw, console):
     expect(page.locator("dialog")).to_contain_text("mask redact of")
     replay = page.get_by_role("button", name="Replay", exact=True)
     expect(replay).to_be_disabled()
-    page.get_by_label("Masked letters").select_option(
+    page.get_by_label("Refused letters").select_option(
         label="Send them as you read them")
     expect(tile(page, "Masked")).to_have_text("1")
     expect(page.locator("dialog .command")).to_contain_text("--force")

@@ -112,8 +112,7 @@ static struct str slips_check_alter(const struct topics *topics,
 struct str policy_slips_check(const struct state *state, const struct acl *acl,
                               struct arena *arena)
 {
-    struct str name = topic_name_without_dlq(acl->name);
-    const struct topic *letters = topics_find(&state->topics, acl->name);
+    struct str name = STR_NULL;
     int views;
 
     if (acl->permission == ACL_DENY) {
@@ -126,14 +125,6 @@ struct str policy_slips_check(const struct state *state, const struct acl *acl,
     if (acl->resource != ACL_TOPIC ||
         (acl->operation != ACL_READ && acl->operation != ACL_ALL)) {
         return STR_NULL;
-    }
-    if (!str_is_null(name) && letters != NULL &&
-        lineup_count(letters->serializers) == 0 &&
-        acl->pattern == ACL_LITERAL) {
-        return arena_printf(arena,
-                            "dead letters are stored as they were sent, so no "
-                            "mask of %.*s applies to them",
-                            STR_ARG(name));
     }
     views = slips_count_views(&state->topics, acl, &name);
     return views < 2

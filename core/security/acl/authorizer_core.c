@@ -478,7 +478,7 @@ struct str verdict_text(const struct verdict *verdict,
     case VERDICT_DEAD_LETTERS:
         return arena_printf(arena,
                             "only an ACL with this exact name allows %s, "
-                            "because dead letters are not masked",
+                            "because it holds dead letters",
                             wanted);
     case VERDICT_ALLOWED:
         return arena_printf(arena, "an ACL allows %s: %s", wanted,

@@ -5,7 +5,7 @@
  * and alter also allow describe, and alter_configs allows describe_configs.
  * Two rules are ours: an ACL or a superuser may be "Role:NAME"; and only an ACL
  * with its exact name allows reading a topic whose name ends in ".dlq", because
- * dead letters are not masked.
+ * dead letters have records and reasons that their topic never shows.
  *
  * A decision takes a few binary searches. Pure; any thread. */
 #ifndef SECURITY_AUTHORIZER_CORE_H

@@ -24,7 +24,8 @@ def topic(options=None, plugin="hide"):
 
 
 def warnings(site, config):
-    return re.findall("warning: (.*)", "\n".join(site.plan(config)))
+    return re.findall("warning: (.*)",
+                      "\n".join(site.plan(config, "--allow-reveal")))
 
 
 @pytest.mark.parametrize("kind", MASKS)
@@ -85,5 +86,6 @@ def test_new_keys_wait_for_the_upgrade(tmp_path, start_broker):
         assert f"{plugin} needs feature level 10" in site.apply(
             topic("", plugin), code=1)
     site.apply(topic("mask = { 'a' }"))
-    site.apply(topic("mask = { 'a' }", "redact"))
-    site.apply(topic("schema = { type = 'object' }", "json-schema"))
+    site.apply(topic("mask = { 'a' }", "redact"), "--allow-reveal")
+    site.apply(topic("schema = { type = 'object' }", "json-schema"),
+               "--allow-reveal")

@@ -225,7 +225,7 @@ def test_reopening_needs_read_on_the_group(tmp_path: Path) -> None:
     with running() as secure, secure.connect(BOSS) as boss:
         secure.run("apply", "--yes", "--config", tmp_path / "config.lua")
         secure.add_user("ann")
-        for right in (("--topic", "t", "read", "write"),
+        for right in (("--topic", "t", "read", "write", "describe_configs"),
                       ("--topic", "t.dlq", "read", "write"),
                       ("--group", "tidemark.dlq.t", "read")):
             secure.run("acl", "allow", "User:ann", *right)
