@@ -29,7 +29,7 @@ topics = {{
   large = {{ serializers = {{ "mask" }} }},
   failing = {{ serializers = {{ "mask" }} }},
   slow = {{ serializers = {{ "mask" }} }},
-  disabled = {{ serializers = {{ "mask" }} }},
+  disabled = {{ serializers = {{ {{ "mask", on_fetch_error = "mark" }} }} }},
   coded = {{ serializers = {{ "msgpack" }} }},
   split = {{ partitions = 2, partitioner = "parity" }},
   orders = {{}}, words = {{}}, later = {{}},
