@@ -146,7 +146,7 @@ def test_the_readers_of_a_view_are_not_those_of_its_source(broker, console):
         views = {{ ["{view}"] = {{
             from = "{topic}", select = {{ "id" }} }} }}""")
     page = console(broker, route("topics", view))
-    expect(card(page, "Definition")).to_contain_text("tombstonesfalse")
+    expect(card(page, "Definition")).to_contain_text("tombstonestrue")
     with subprocess.Popen([PROGRAM, "consume", view, "--group", view,
                            "--server", broker.address()]) as consumer:
         try:

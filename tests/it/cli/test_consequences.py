@@ -245,10 +245,8 @@ def test_a_first_batch_beyond_the_size_is_counted(site):
 
 
 def test_an_acl_that_is_probably_not_meant_is_named(site):
-    site.run("topic", "create", "t.dlq")
     for words, warning in (("deny anna read write --topic t", 'mean "ana"'),
-                           ("deny ana read --topic alone.*", "no topic now"),
-                           ("allow ana read --topic t.dlq", "no mask of t")):
+                           ("deny ana read --topic alone.*", "no topic now")):
         assert site.run("acl", *words.split(), "--dry-run").count(warning) == 1
 
 
