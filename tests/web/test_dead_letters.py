@@ -56,6 +56,19 @@ def test_letters_are_grouped_fixed_and_replayed(broker, raw, console):
         '{"id":1,"currency":"EUR"}', '{"id":2,"currency":"EUR"}']
 
 
+def test_the_dry_run_asks_the_plugins_of_the_topic(broker, raw, console):
+    topic = declare(broker)
+    calls.append(raw, topic, batch([b'{"id":1}']))
+    page = console(broker, route("topics", topic, "dead-letters"))
+    page.get_by_role("button", name="Write a fix").click()
+    write(page, FIX.replace("currency", "curency"))
+    expect(card(page, "Letters").locator("ins")).to_contain_text("curency")
+    page.get_by_role("button", name="Replay…").click()
+    expect(tile(page, "Would be sent")).to_have_text("0")
+    expect(tile(page, "Would fail again")).to_have_text("1")
+    expect(page.locator("dialog")).to_contain_text("order 1 has no currency")
+
+
 @pytest.mark.slow
 def test_a_masked_letter_needs_a_choice(broker, raw, console):
     topic = declare(broker)

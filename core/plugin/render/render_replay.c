@@ -99,16 +99,6 @@ static struct record render_replay_letter(const struct render_replay *replay,
     return letter;
 }
 
-enum err render_replay_batch(const struct render_replay *replay,
-                             struct str stored, struct chain_input *input,
-                             struct arena *arena, struct str *out)
-{
-    static const struct plugin_set none;
-
-    return render_replay_run(replay, &(struct render_chain){.plugins = &none},
-                             stored, input, arena, out);
-}
-
 enum err render_replay_run(const struct render_replay *replay,
                            struct render_chain *chain, struct str stored,
                            const struct chain_input *input, struct arena *arena,

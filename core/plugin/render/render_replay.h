@@ -14,9 +14,5 @@ MUST_USE enum err render_replay_run(const struct render_replay *replay,
                                     struct str stored,
                                     const struct chain_input *input,
                                     struct arena *arena, struct str *out);
-MUST_USE enum err render_replay_batch(const struct render_replay *replay,
-                                      struct str stored,
-                                      struct chain_input *input,
-                                      struct arena *arena, struct str *out);
 
 #endif

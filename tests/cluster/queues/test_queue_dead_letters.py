@@ -38,3 +38,28 @@ def test_each_rejected_record_gets_a_letter(new_cluster, target):
             until("all letters are stored", has_all)
             cluster.start(node)
             cluster.wait_in_sync("jobs", target, copies=3)
+
+
+def test_reopened_jobs_reach_each_leader_and_survive_it(new_cluster):
+    def await_letters(count):
+        until("the letters are stored", lambda: count == sum(
+            len(cluster.read("jobs.dlq", index)) for index in range(3)))
+
+    cluster = new_cluster(3, CONFIG)
+    cluster.start()
+    cluster.create("jobs", 3, 3)
+    for index in range(3):
+        cluster.produce("jobs", [b"a", b"b"], index)
+    with share.Member(cluster.bootstrap, "g", "jobs") as member:
+        member.acknowledge(member.take(6), share.REJECT)
+        await_letters(6)
+        cluster[1].cli("dlq", "replay", "jobs")
+        member.acknowledge(member.take(6), share.REJECT)
+        await_letters(12)
+    cluster[2].cli("dlq", "replay", "jobs")
+    for node in cluster:
+        node.kill()
+    cluster.start()
+    with share.Member(cluster.bootstrap, "g", "jobs") as member:
+        assert sorted(share.offsets(member.take(6))) == [0, 0, 0, 1, 1, 1]
+    assert [len(cluster.read("jobs", index)) for index in range(3)] == [2] * 3
