@@ -412,7 +412,8 @@ static bool plan_has_forgotten(const struct plan_input *input,
 
 static bool plan_loses_data(const struct plan_item *item)
 {
-    return item->loss != NULL || plan_item_drops_replicas(item);
+    return item->loss != NULL || item->drops_jobs ||
+           plan_item_drops_replicas(item);
 }
 
 static bool plan_lacks_delete(const struct plan_input *input,
