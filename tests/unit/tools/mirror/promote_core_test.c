@@ -29,7 +29,8 @@ static void expect_in(const char *state, const char *before, const char *after,
                       const char *wanted)
 {
     struct arena arena = {0};
-    struct promote_topic topic = {STR_LIT("t"), state, STR_LIT("why")};
+    struct promote_topic topic = {
+        .name = STR_LIT("t"), .state = state, .problem = STR_LIT("why")};
     struct promote_input input = {&topic, 1, check_of(before, &arena),
                                   check_of(after, &arena)};
     struct promote_verdict verdict = promote_judge(&input, &arena);
@@ -71,6 +72,18 @@ static void the_topic_must_be_copied_all_the_time(void **state)
     expect(LEVEL, troubled, "waiting: away");
 }
 
+static void the_masks_and_the_partitioner_must_fit(void **state)
+{
+    expect(LEVEL,
+           TOPIC("'lag':0,'ends':5,'warnings':[{'cause':'no_mask','problem':'"
+                 "open'}]"),
+           "mask: open; or accept that with --force");
+    expect(LEVEL, LEVEL ",'partitioners':[{'topic':'t','problem':'differs'}]",
+           "partitioner: differs");
+    expect(LEVEL, LEVEL ",'partitioners':[{'topic':'u','problem':'differs'}]",
+           NULL);
+}
+
 static void all_records_must_be_here(void **state)
 {
     expect(LEVEL, TOPIC("'lag':1,'ends':5"), "lag: the copy is behind by 1");
@@ -98,6 +111,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quiet_and_level_topic_passes),
         cmocka_unit_test(the_topic_must_be_copied_all_the_time),
+        cmocka_unit_test(the_masks_and_the_partitioner_must_fit),
         cmocka_unit_test(all_records_must_be_here),
         cmocka_unit_test(all_groups_must_be_idle_and_copied),
     };
