@@ -163,7 +163,8 @@ SCHEMAS = {
 }
 READERS = """{ out = {}, t = { partitioner = { 'by-field', field = 'to.FIELD' },
   serializers = { { 'redact', mask = { 'to.city', 'to.FIELD' } } } } }
-views = { v = { from = 't', where = { ['value.to.FIELD'] = 'x' } },
+views = { v = { from = 't', where = { ['value.to.FIELD'] = 'x' },
+                tombstones = false },
           other = { from = 't', select = 'n' } }
 pipelines = { p = { from = 'v', to = 'out', processor = inline [[
   return { api = 1, on_record = function(record)
@@ -272,7 +273,8 @@ def test_an_error_does_not_quote_a_secret_option(site, tmp_path):
 
 def test_a_failure_at_a_fetch_names_its_effect(site):
     for key, effect in (
-            ("mode = 'shadow'", ", once it is live, would withhold 40"),
+            ("", "readers would wait there"),
+            ("mode = 'shadow'", ", once it is live, would fail at a fetch"),
             ("on_fetch_error = 'pass'", "readers would get them unmasked"),
             ("on_fetch_error = 'mark'", "readers would get them unmasked")):
         assert effect in plan(site, """{ t = { serializers = { {

@@ -104,7 +104,7 @@ def declare(site, source, view, topic=""):
     site.config(
         f'topics = {{ ["{source}"] = {{ {topic} }} }}\n'
         f'views = {{ ["{source}.v"] = {{ from = "{source}", {view} }} }}')
-    site.run("apply", "--yes")
+    site.run("apply", "--yes", "--allow-reveal")
     return f"{source}.v"
 
 

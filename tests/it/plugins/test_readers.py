@@ -2,7 +2,6 @@
 import concurrent.futures
 import contextlib
 import itertools
-import json
 import pathlib
 import threading
 
@@ -94,40 +93,31 @@ def test_a_compacted_log_keeps_its_gaps_and_tombstones(shared, topic):
     assert found[-1] == (15, b"old", bytes(100_000))
 
 
-def test_a_value_that_cannot_be_decoded_arrives_with_a_mark(shared, topic):
+def test_a_value_that_cannot_be_decoded_stops_readers_or_is_marked(shared,
+                                                                   topic):
     shared.declare(topic, '"tagged"')
     shared.run("produce", topic, data="a\nundecodable\nb\n")
+    with shared.connect() as raw:
+        assert values(batches(calls.fetch(raw, topic)["Records"])) == [b"a"]
+        assert not calls.fetch(raw, topic, 1)["Records"]
+    shared.declare(topic, '{ "tagged", on_fetch_error = "mark" }')
     assert [(r["value"], [h["name"] for h in r["headers"]])
             for r in shared.consume(topic)] == [
         ("a", []), ("TAGundecodable", ["tidemark.mark"]), ("b", [])]
 
 
-def test_a_failing_or_tripped_mask_leaks_nothing_and_stops_nobody(
-        shared, topic):
-    def add(*words):
-        shared.run("produce", topic, "--records", data="".join(json.dumps({
-            "value": f"secret {word}",
-            "headers": [{"name": "h", "value": "secret"}]}) + "\n"
-            for word in words))
-
-    def read():
-        rows = shared.consume(topic)
-        assert "secret" not in str(rows)
-        return [row["value"] for row in rows]
-
+def test_a_failing_mask_leaks_nothing_before_the_fetch_offset(shared, topic):
+    words = [b"undecodable", b"error", b"loop", b"good"]
     shared.declare(topic, '"hide", "tagged"')
-    add("undecodable", *["error"] * 200, "good")
-    for _ in range(2):  # errors do not trip it
-        assert read() == [None] * 201 + ["for tidemark-cli"]
-    assert "hide.lua:2" in shared.run("plugin", "errors")[0]
-    add("loop")
-    for _ in range(5):  # nor does one slow record
-        assert read() == [None] * 201 + ["for tidemark-cli", None]
     with shared.connect() as raw:
-        calls.append(raw, topic, batch([b"secret loop"] * 2))
-    until(lambda: read() == [None] * 205, 120)
-    shared.declare(topic, '{ "hide", on_fetch_error = "pass" }, "tagged"')
-    assert shared.consume(topic)[1]["value"] == "secret error"
+        calls.append(raw, topic, batch([b"secret " + word for word in words],
+                                       headers=[[("h", b"secret")]] * 4))
+        for offset in range(3):
+            assert not calls.fetch(raw, topic, offset)["Records"]
+        found = until(lambda: calls.fetch(raw, topic, 3)["Records"])
+    assert b"secret" not in found
+    assert values(batches(found))[-1].startswith(b"for ")
+    assert "hide.lua:2" in shared.run("plugin", "errors")[0]
 
 
 def test_limits_count_the_bytes_that_the_consumer_gets(shared, topic):

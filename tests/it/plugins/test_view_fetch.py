@@ -21,6 +21,8 @@ from wire import Connection
 
 pytestmark = pytest.mark.ours
 
+SKIPS = 'on_error = "skip"'
+
 UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR = 3, 56
 
 
@@ -260,11 +262,12 @@ def test_a_partitioner_on_the_source(site, raw, topic):
 
 
 def test_a_plugin_hides_records_and_its_failures_are_skipped(site, raw, topic):
-    view = declare(site, topic, 'serializers = { "obey", "upper" }')
+    skips = 'on_error = "skip", tombstones = false, serializers = '
+    view = declare(site, topic, skips + '{ "obey", "upper" }')
     site.plugin("lower", UPPER.replace("upper", "lower"))
     put(raw, topic, [b"keep", b"HIDE", b"FAIL", b"REJECT", None, b"TOPIC"])
     assert len(read(raw, view)) == 5
-    declare(site, topic, 'serializers = { "obey", "lower" }')
+    declare(site, topic, skips + '{ "obey", "lower" }')
     assert read(raw, view) == [(0, b"keep"), (5, view.encode())]
     assert first_error(site, view) == ("obey", 2, 1)
     until(lambda: select(site.broker, "select 1 from plugin_errors where "
@@ -272,21 +275,21 @@ def test_a_plugin_hides_records_and_its_failures_are_skipped(site, raw, topic):
 
 
 @pytest.mark.parametrize("policy", [
-    "null", pytest.param("mark", marks=pytest.mark.slow), "pass"])
+    "stop", pytest.param("mark", marks=pytest.mark.slow), "pass"])
 def test_a_failure_of_the_source_reveals_nothing(site, raw, topic, policy):
-    view = declare(site, topic, "tombstones = true", f"""serializers = {{
-        {{ "obey", on_fetch_error = "{policy}" }},
-        {{ "redact", mask = {{ "email" }}, on = "fetch" }} }}""")
+    calls.create(raw, topic)
     put(raw, topic, [order(0, "DE", note="fail"), order(1, "DE", note="hide"),
                      b"not JSON", None, order(4, "DE", email="a@b")])
+    view = declare(site, topic, SKIPS, f"""serializers = {{
+        {{ "obey", on_fetch_error = "{policy}" }},
+        {{ "redact", mask = {{ "email" }}, on = "fetch" }} }}""")
     assert read(raw, view) == [(3, None), (4, order(4, "DE", email="***"))]
-    assert len(read(raw, topic)) == 5
 
 
 @pytest.mark.parametrize("failing,plugin", [
     ('select = { "id" }', "select"), ('serializers = { "obey" }', "obey")])
 def test_stop_ends_before_the_failed_record(site, raw, topic, failing, plugin):
-    view = declare(site, topic, failing + ', on_error = "stop"')
+    view = declare(site, topic, failing)
     put(raw, topic, [b'{"id":0}', b'{"id":1}', b"fail", b'{"id":3}'])
     assert [offset for offset, _ in read(raw, view, end=2)] == [0, 1]
     assert spans(calls.fetch(raw, view)) == [("data", 0, 1)]
@@ -301,7 +304,7 @@ def test_stop_ends_before_the_failed_record(site, raw, topic, failing, plugin):
         return f'view "{view}": in the last minute, a reader got no' in status
 
     assert is_reported()
-    declare(site, topic, failing)
+    declare(site, topic, f"{failing}, {SKIPS}")
     assert read(raw, view, 2) == [(3, b'{"id":3}')]
     assert not is_reported()
 
@@ -316,7 +319,7 @@ def test_only_the_third_timeout_of_a_record_is_an_error(site, raw, topic):
     put(raw, topic, [b"a", b"b", b"loop", b"c"])
     assert len(read(raw, view)) == 4
     assert stats(site, view)["failed"] == 0
-    declare(site, topic, 'serializers = { "obey" }')
+    declare(site, topic, SKIPS + ', serializers = { "obey" }')
     assert read(raw, view, 2) == [(3, b"c")]
     counts = stats(site, view)
     assert (counts["timeouts"], counts["failed"]) == (3, 1)
@@ -330,7 +333,7 @@ def test_it_waits_for_a_disabled_plugin(site, raw, topic, place):
     def attach_to_place(plugin):
         if place == "source":
             return declare(site, topic, "", attach % plugin)
-        return declare(site, topic, f'serializers = {{ "{plugin}" }}')
+        return declare(site, topic, f'{SKIPS}, serializers = {{ "{plugin}" }}')
 
     view = attach_to_place("obey")
     put(raw, topic, [b"loop", b"loop"], [b"good"])
@@ -383,7 +386,8 @@ def test_a_full_answer_ends_the_scans(site, raw, topic):
 
 
 def test_a_backlog_does_not_use_up_the_tries_of_a_record(site, raw, topic):
-    view = declare(site, topic, 'serializers = { "obey" }', "partitions = 2")
+    view = declare(site, topic, SKIPS + ', serializers = { "obey" }',
+                   "partitions = 2")
     put(raw, topic, [b"loop", b"good"])
     put(raw, topic, [b"n" * 1000], partition=1)
     assert read(raw, view, partition=1)  # the plugin is loaded
@@ -394,7 +398,7 @@ def test_a_backlog_does_not_use_up_the_tries_of_a_record(site, raw, topic):
 def test_a_predicate_is_told_how_to_hide_a_record(site, raw, topic):
     site.plugin("no", "return { api = 1, on_fetch = function() "
                 "return false end }")
-    view = declare(site, topic, 'serializers = { "no" }')
+    view = declare(site, topic, SKIPS + ', serializers = { "no" }')
     put(raw, topic, [b"secret"])
     assert read(raw, view) == []
     until(lambda: "or tm.drop() to hide it" in site.broker.log())

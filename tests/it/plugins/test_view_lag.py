@@ -59,7 +59,7 @@ def test_lag_counts_from_the_end_of_the_skipped_records(tmp_path, start_broker):
         assert site.rows("select group_id, lost from lag order by 1") == [
             ("done", 0), ("slow", 12)]
 
-        site.apply(CONFIG % '"us"')
+        site.apply(CONFIG % '"us"', "--allow-reveal")
         assert lag(site, "done") == 11
 
 

@@ -78,10 +78,9 @@ def test_the_life_of_a_view(site, start_broker):
         append(raw, "orders", batch(VALUES))
         commit(raw, "g", "orders", 0)
     first = ORDERS + view("where = { ['value.country'] = 'DE' }", "orders.eu")
-    created, pattern, total = site.plan(first)
+    created, total = site.plan(first)
     assert created == ('+ view orders.eu  from "orders", where value.country '
                        '["DE"]; shows 1 of the last 3 records')
-    assert 'a pattern such as "orders.*"' in pattern
     assert total == "Plan: 1 to create."
     site.run("plan", "--out", "saved", code=2)
     assert "Applied 1 change." in site.run("apply", "saved")
@@ -90,22 +89,21 @@ def test_the_life_of_a_view(site, start_broker):
 
     second = ORDERS + view(f"select = 'email', serializers = {{ {MASK} }}",
                            "orders.eu")
-    changed, *warnings, total = site.plan(second)
+    changed, *warnings, total = site.plan(second, "--allow-reveal")
     assert changed.startswith(
         '~ view orders.eu  where value.country ["DE"] -> not set, select not '
-        'set -> ["email"], serializers none -> redact')
-    assert changed.endswith("shows 2 of the last 3 records; warning: a plugin "
-                            "or select fails for 1")
-    assert "the first error is plugins/redact.lua:" in warnings.pop()
+        'set -> ["email"], tombstones false -> true, serializers none -> redact')
+    assert ("shows 2 of the last 3 records; warning: a plugin or select fails "
+            "for 1") in changed
     assert len(warnings) == 2
+    assert "the first error is plugins/redact.lua:" in " ".join(warnings)
     assert "that it hides now" in " ".join(warnings)
-    assert "applies to old offsets too" in " ".join(warnings)
     assert total == "Plan: 1 to change."
     item = json.loads(site.run("plan", "--json", code=2))
     assert (item["kind"], item["view_of"], item["after"]["select"],
             item["matches"], item["records"]) == (
                 "view", "orders", ["email"], 2, 3)
-    site.apply(second)
+    site.apply(second, "--allow-reveal")
     assert site.rows(PLUGINS) == [("orders.eu", "redact")]
     assert site.plan("strict = true\n" + site.run("export"), code=0) == [
         "Nothing to do."]
@@ -153,9 +151,6 @@ def test_a_plan_refuses_what_the_cluster_would(site, start_broker):
     site.plan("topics = { eu = { state = 'absent' } }\n"
               "views = { other = { state = 'absent' } }",
               "--allow-delete", "--force", code=0)
-    assert "the source is compacted" in site.plan(
-        "topics = { c = { config = { ['cleanup.policy'] = 'compact' } } }\n"
-        "views = { v = { from = 'c' } }")[2]
 
 
 @pytest.mark.slow
@@ -166,7 +161,7 @@ def test_a_view_of_dead_letters_comes_with_their_topic(site, start_broker):
                 f"views = {{ bad_{name} = {{ from = '{name}.dlq' }} }}")
 
     site.start(start_broker, config("a"))
-    assert "dead letters are not masked" in site.apply(config("b"))
+    site.apply(config("b"))
     assert site.rows(STORED) == [("bad_a", "a.dlq", None),
                                  ("bad_b", "b.dlq", None)]
 
@@ -196,16 +191,16 @@ def test_matches_are_those_behind_the_plugins_of_the_source(site, start_broker):
 
 
 def test_the_broker_applies_edits_and_undoes_no_apply(site, start_broker):
-    own = ORDERS + view("select = 'a'")
+    own = ORDERS + view("select = { 'a', 'b' }")
     site.start(start_broker, own)
-    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+    assert site.rows(STORED) == [("eu", "orders", '["a","b"]')]
     own = ORDERS + view("select = 'b'") + view("select = 'b'", "us")
     assert "2 views created or changed" in hang_up(site, own)
 
     elsewhere = Site(site.path / "elsewhere")
     elsewhere.broker = site.broker
     elsewhere.apply(view("select = 'c'") + "views.us = { state = 'absent' }",
-                    "--allow-delete")
+                    "--allow-delete", "--allow-reveal")
     told = hang_up(site, own)
     assert 'view eu: select ["c"] -> ["b"] (not applied)' in told
     assert 'view "us" was not created' in told
@@ -233,8 +228,8 @@ def apply_with_secret(site, config):
     site.plugin("keyed", "return { api = 1, on_fetch = function() end,\n"
                 "options = { key = { type = 'secret' } } }")
     site.write(config)
-    return run(site.path, "apply", "--yes", "--data", site.broker.dir(),
-               ONLY_HERE="x").stderr
+    return run(site.path, "apply", "--yes", "--allow-reveal", "--data",
+               site.broker.dir(), ONLY_HERE="x").stderr
 
 
 @pytest.mark.slow
@@ -252,8 +247,7 @@ def test_a_view_is_left_out_if_its_source_fails(site, start_broker, others):
 def test_a_mask_moves_between_a_source_and_its_view(site, start_broker):
     masked = source_with(MASK) + view("")
     site.start(start_broker, masked)
-    assert "the topic has views" in site.plan(
-        source_with("") + view(""))[1]
+    assert "--allow-reveal" in site.plan(source_with("") + view(""))[0]
     grants = ("security = { acls = { { principal = 'User:new', allow = 'read', "
               "topic = { 'e*', 'other' } } } }")
     errors = apply_with_secret(site, source_with("") + grants + view(
@@ -269,7 +263,7 @@ def test_a_mask_moves_between_a_source_and_its_view(site, start_broker):
                                   (source_with(f"{MASK}, {MASK}") + view(""),
                                    'topic "orders"', 'view "eu"')]:
         before = len(site.broker.log())
-        told = site.apply(config)
+        told = site.apply(config, "--allow-reveal")
         log = site.broker.log()[before:]
         assert log.index(first) < log.index(second)
     assert "apply the change that hides more first" in told
@@ -287,7 +281,7 @@ def test_an_undo_does_not_unmask_a_view(site, start_broker, failing):
     site.start(start_broker, at_source if failing == "eu" else at_view)
     site.plugin("late", late % "false")
     assert "it stays attached" in site.apply(
-        at_view if failing == "eu" else at_source, code=1)
+        at_view if failing == "eu" else at_source, "--allow-reveal", code=1)
     assert site.rows(PLUGINS) == [(failing, "late")]
 
 

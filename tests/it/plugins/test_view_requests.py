@@ -19,7 +19,7 @@ from wire import Connection
 pytestmark = pytest.mark.ours
 
 UNKNOWN, DENIED, EXISTS, POLICY_VIOLATION = 3, 29, 36, 44
-DEFINITION = {"from": "orders", "on_error": "skip", "tombstones": False,
+DEFINITION = {"from": "orders", "on_error": "stop", "tombstones": True,
               "where": {"key": ["eu"]}}
 CONFIG = """
 coordinator = { initial_rebalance_delay = "0ms" }

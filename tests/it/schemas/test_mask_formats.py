@@ -86,6 +86,17 @@ def send(one, topic, *values):
         calls.append(raw, topic, batch(list(values), key=b"k"))
 
 
+def store_and_mask(one, topic, mask, *values):
+    """A mask refuses new values that it cannot read, so it comes later."""
+    one.declare(topic, "")
+    send(one, topic, *values)
+    one.declare(topic, mask)
+
+
+def is_withheld(row):
+    return (row["value"] or "").startswith("cannot redact the value: ")
+
+
 def values(one, topic):
     return [value for _, value in read(one, topic)]
 
@@ -222,10 +233,9 @@ def test_a_member_without_a_schema_withholds_unless_another_is_named(one,
                                                                      topic):
     order = proto(one, topic, ORDER % ("string number = 1", """string raw = 4;
         bytes sealed = 5; google.protobuf.Any other = 6;"""))[:5] + b"\2\4"
-    one.declare(topic, redact("payment.number"))
-    send(one, topic, order + field(4, b"cash"),
-         order + field(4, b'{"number":1}'), order + field(5, b"x"),
-         order + field(6, field(2, b"x")))
+    store_and_mask(one, topic, redact("payment.number"),
+                   order + field(4, b"cash"), order + field(4, b'{"number":1}'),
+                   order + field(5, b"x"), order + field(6, field(2, b"x")))
     assert withheld(one, topic) == [False, True, True, True]
     one.declare(topic, redact("payment.card.number"))
     assert withheld(one, topic) == [False] * 4
@@ -333,17 +343,16 @@ def test_standard_types(one, topic, tmp_path):
       import "google/type/money.proto"; message M {
         required confluent.type.Decimal n = 1;
         optional google.type.Money meta = 2; }""", "proto2")
-    one.declare(topic, redact("name", "n", "meta.a", "meta.b.c", "any.email",
-                              "meta.fields.e.string_value", "whole",
-                              "meta.units"))
-    send(one, topic, head + sent.SerializeToString(),
-         head + field(2, field(2, b"secret")),
-         money + field(1, field(1, b"\7")) + field(2, b"\x10\7"))
+    mask = redact("name", "n", "meta.a", "meta.b.c", "any.email",
+                  "meta.fields.e.string_value", "whole", "meta.units")
+    store_and_mask(one, topic, mask, head + sent.SerializeToString(),
+                   head + field(2, field(2, b"secret")),
+                   money + field(1, field(1, b"\7")) + field(2, b"\x10\7"))
     first, second, third = one.consume(topic)
     assert json_format.MessageToDict(kind.FromString(value_of(first)[6:])) == {
         "name": "***",
         "meta": {"a": "***", "b": [[{"c": "***", "d": "open"}]], "e": "***"}}
-    assert second["value"] is None and "or an Any" in str(second)
+    assert is_withheld(second) and "or an Any" in str(second)
     assert value_of(third) == money + field(1, field(1, b"\0")) + field(2)
 
 
@@ -352,10 +361,10 @@ def test_a_path_into_a_variant_withholds(one, topic):
                     | {"logicalType": "variant"})
     head = proto(one, topic, """import "confluent/type/variant.proto";
       message M { confluent.type.Variant data = 1; }""")
-    one.declare(topic, redact("data.email"))
-    send(one, topic, head + field(1, field(1, b"email"), field(2, b"secret")),
-         avro(one, topic, schema,
-              {"data": {"metadata": b"email", "value": b"secret"}}))
+    store_and_mask(one, topic, redact("data.email"),
+                   head + field(1, field(1, b"email"), field(2, b"secret")),
+                   avro(one, topic, schema,
+                        {"data": {"metadata": b"email", "value": b"secret"}}))
     assert withheld(one, topic) == [True, True]
     one.declare(topic, redact("data"))
     assert not any(b"secret" in value for value in values(one, topic))
@@ -378,10 +387,9 @@ def test_unreadable_values_are_withheld_and_counted(one, topic):
         "encoded as a string": avro(one, topic, record("A", a="string"),
                                     {"a": '{"b":1}'}),
         "too large": avro(one, topic, record("A", card=huge), {"card": 1})}
-    one.declare(topic, redact("card", "a.b"))
-    send(one, topic, *cases.values())
+    store_and_mask(one, topic, redact("card", "a.b"), *cases.values())
     for reason, row in zip(cases, one.consume(topic), strict=True):
-        assert row["value"] is None and reason in str(row)
+        assert is_withheld(row) and reason in str(row)
     assert [row["withheld"] for row in one.op.rows("plugin", "stats")
             if topic in row.values()] == [len(cases)]
 
@@ -399,11 +407,11 @@ def test_a_type_that_clients_number_differently_is_withheld(one, topic,
     with SchemaRegistryClient({"url": one.registry.url}) as client:
         value = ProtobufSerializer(kind, client)(
             kind(card=CARD), SerializationContext(topic, "value"))
-    one.declare(topic, redact("card"))
     clear = [head + b"\4\0\0", head + b"\4\2\2"]
-    send(one, topic, value, *(start + card for start in clear))
+    store_and_mask(one, topic, redact("card"), value,
+                   *(start + card for start in clear))
     first, *others = one.consume(topic)
-    assert first["value"] is None and "at the top level" in str(first)
+    assert is_withheld(first) and "at the top level" in str(first)
     assert [value_of(row) for row in others] == [
         start + field(1, b"***") for start in clear]
     assert value[:5] == head and warning in one.broker.log()
@@ -419,21 +427,22 @@ def test_a_topic_without_decoding_withholds(one, topic):
     one.declare(topic, redact("card"),
                 "config = { ['tidemark.decode'] = false }")
     first, second = one.consume(topic)
-    assert first["value"] is None and "tidemark.decode=false" in str(first)
+    assert is_withheld(first) and "tidemark.decode=false" in str(first)
     assert value_of(second) == wanted
 
 
 def test_avro_that_looks_like_a_json_number_is_withheld(one, topic):
     # The length of 26 digits is the character "4", and that of 16 is a blank.
     of_json = one.registry.register(f"{topic}-value", {}, "JSON")
-    one.declare(topic, redact("account"))
-    send(one, topic, framed(99999, b"4" + b"1" * 26),
-         framed(of_json, b" " + CARD.encode()), framed(of_json, b"7"), b"7")
+    store_and_mask(one, topic, redact("account"),
+                   framed(99999, b"4" + b"1" * 26),
+                   framed(of_json, b" " + CARD.encode()), framed(of_json, b"7"),
+                   b"7")
     assert withheld(one, topic) == [True, True, False, False]
 
 
 def withheld(one, topic):
-    return [row["value"] is None for row in one.consume(topic)]
+    return [is_withheld(row) for row in one.consume(topic)]
 
 
 def test_dead_letters_with_foreign_ids_are_withheld(one, topic):
@@ -464,7 +473,8 @@ def test_an_id_of_an_unrelated_topic_is_withheld(one, topic):
          value(f"{copy}-shop.Item"), value("old-value"))
     masked = f'serializers = {{ {redact("iban", "a.b")} }}'
     wanted = [True] * 3 + [False] * 4
-    one.op.apply(f'views = {{ v{topic} = {{ from = "{copy}", {masked} }} }}')
+    one.op.apply(f"""views = {{ v{topic} = {{ from = "{copy}", {masked},
+                                             on_error = "skip" }} }}""")
     assert CARD not in str(one.consume(f"v{topic}"))
     assert "withhold 3" in plan(
         one, f'topics = {{ ["{copy}"] = {{ {masked} }} }}')
@@ -480,16 +490,17 @@ def test_an_id_of_an_unrelated_topic_is_withheld(one, topic):
 
 @pytest.mark.parametrize("decodes", [True, False])
 def test_a_pipeline_passes_on_the_trust_in_ids(one, topic, decodes):
-    masked = f'{{ serializers = {{ {redact("iban")} }} }}'
-    one.op.apply(f"""topics = {{ to{topic} = {masked},
+    one.op.apply(f"""topics = {{ to{topic} = {{}},
         ["p{topic}.dlq"] = {{ serializers = {{ {redact("card")} }} }},
         {topic} = {{
           config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}
       pipelines = {{ p{topic} = {{ from = "{topic}", to = "to{topic}",
         processor = {{ "first", on_error = "dead_letter" }} }} }}""")
     send(one, topic, one.pay, one.pay)
+    one.op.read(f"to{topic}", 1)
+    one.declare(f"to{topic}", redact("iban"))
     for name in f"to{topic}", f"p{topic}.dlq":
-        assert (one.op.read(name, 1)[0]["value"] is not None) == decodes
+        assert is_withheld(one.op.read(name, 1)[0]) != decodes
 
 
 @pytest.mark.slow
@@ -526,7 +537,7 @@ def test_views_pipelines_lookups_sql_and_the_console(one):
     one.op.apply(f"""topics = {{ out = {{}} }}
       views = {{ v = {{ from = "readers", select = {{ "pan", "note" }},
                         serializers = {{ {redact("note")} }} }},
-        guess = {{ from = "readers",
+        guess = {{ from = "readers", tombstones = false,
                   where = {{ ["value.pan"] = "{CARD}" }} }} }}
       pipelines = {{ p = {{ from = "readers", to = "out", processor = "both",
                             lookup = {{ "readers" }} }} }}""")

@@ -283,7 +283,7 @@ def test_the_plan_finds_a_masked_field_in_a_key(one, topic):
 
 def test_an_upgrade_moves_no_key_and_widens_no_view(tmp_path, start_broker):
     declared = """topics = { out = { partitions = 1 }, t = { partitions = 7,
-        partitioner = { "by-field", field = NAME } },
+        partitioner = { "by-field", field = NAME, on_error = "keep" } },
         rows = { config = { ["cleanup.policy"] = "compact" } } }
       views = {
         v = { from = "t", where = { ["value.name"] = { "Ada", NAME } } },
@@ -337,8 +337,8 @@ def test_dead_letters_keep_their_schema(one, topic):
     one.declare(topic, MASK % "fetch", "partitions = 1")
     assert 'masks the field "email"' in one.run(
         "dlq", "replay", topic, "--fix", "copy", "--dry-run", code=1)[1]
-    one.run("dlq", "replay", topic)
-    assert decoded(one.consume(topic)) == [ADA | {"email": "***"}, None]
+    assert "cannot redact" in one.run("dlq", "replay", topic, code=1)[0]
+    assert decoded(one.consume(topic)) == [ADA | {"email": "***"}]
 
 
 def test_the_reason_of_a_masked_letter_quotes_no_number(one, topic):
@@ -396,6 +396,8 @@ def test_doubtful_headers(one, topic):
             shown = row.get("decoded")
             if case[0] is text or (serializers and not shown):
                 shown = row.get("value_base64") or row["value"]
+            if (row["value"] or "").startswith("cannot redact"):
+                shown = None
             if case[at] is not ... and (shown or "null").replace(
                     " ", "") != json.dumps(case[at], separators=(",", ":")):
                 wrong.append((at, row["offset"], shown))

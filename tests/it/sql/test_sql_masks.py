@@ -22,7 +22,7 @@ topics = {
   paid = { serializers = mask },
   large = { serializers = mask },
   marks = { serializers = { "moody" } },
-  fragile = { serializers = { "moody" } },
+  fragile = { serializers = { { "moody", on_fetch_error = "mark" } } },
 }
 views = {
   german = { from = "orders", where = { ["value.country"] = "DE" },
@@ -61,8 +61,7 @@ def shop(tmp_path_factory):
                 ("none", "gzip", "snappy", "lz4", "zstd")[first // 100 % 5],
                 key=[b"k%d" % n for n in ids], timestamp=1000 + first,
                 headers=[[("trace", b"t")]] * 100))
-        calls.append(raw, "orders", batch([b"card " + CARD.encode(), None]),
-                     partition=1)
+        calls.append(raw, "orders", batch([b"{}", None]), partition=1)
         secure.add_user("ann", "--read", "*")
         secure.add_user("bob", "--read", "german")
         secure.ann, secure.bob = secure.remote("ann"), secure.remote("bob")
@@ -136,16 +135,18 @@ def test_a_view_needs_read_on_itself_and_gives_none_on_its_source(shop):
 
 
 def test_a_withheld_value_looks_as_it_does_for_consumers(shop):
-    """A pipeline gets a further mark."""
-    calls.append(shop.raw, "marks", batch([b"fine", b"other", b"own"]))
+    calls.append(shop.raw, "marks", batch([b"fine", b"own"]))
     rows = select(shop.ann, "select value, headers from records"
                   " where topic = 'marks'")
-    assert [value for value, _ in rows] == ["masked", None, None]
-    assert CARD not in str(rows)
-    assert json.loads(rows[2][1]) == {"tidemark.mark": "private"}
+    assert [value for value, _ in rows] == ["masked", "private"]
+    assert json.loads(rows[1][1]) == {"tidemark.mark": "private"}
     error = shop.ann.run("sql", "select value ->> 'a' from records"
                          " where topic = 'marks'", code=1)[2]
     assert "offset 0 is not JSON" in error and "fine" not in error
+    calls.append(shop.raw, "marks", batch([b"other"]))
+    error = shop.ann.run("sql", "select value from records"
+                         " where topic = 'marks'", code=1)[2]
+    assert "marks-0 from offset 2 on" in error and CARD not in error
 
 
 def test_avro_is_masked_and_then_decoded(shop):
@@ -187,7 +188,7 @@ def test_only_committed_records_count(shop):
 def test_a_query_fails_while_a_plugin_is_disabled(shop):
     calls.append(shop.raw, "fragile", batch([b"fine"]), batch([b"spin"] * 2))
     until(lambda: calls.fetch(shop.raw, "fragile", 0) and consumed(
-        shop.ann, "fragile")[0][4] is None, 60)
+        shop.ann, "fragile")[0][4] == "fine", 60)
     for topic in ("fragile", "brittle"):
         _, out, error = shop.ann.run(
             "sql", f"select value from records where topic = '{topic}'", code=1)

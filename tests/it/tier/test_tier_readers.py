@@ -265,8 +265,7 @@ def test_a_standby_copies_history_and_tiers_it(tmp_path, start_broker):
         {{ "redact", mask = {{ "card" }}, on = "fetch" }} }} }} }}""")
     wanted = [json.dumps({"n": n}, separators=",:") for n in range(5)]
     source.send("t", *wanted[:3])
-    source.send("t", "is withheld, so the copy ends with an empty batch")
-    await_offloaded(source.data, "t", 4)
+    await_offloaded(source.data, "t", 3)
     with away(source.store):
         copy = Site(tmp_path / "copy", start_broker,
                     mirrors.setting(source.bootstrap))
@@ -278,11 +277,11 @@ def test_a_standby_copies_history_and_tiers_it(tmp_path, start_broker):
              "--config", "local.retention.ms=1")
     copy.apply(mirrors.setting(source.bootstrap) +
                'views = { v = { from = "t", select = { "n" } } }')
-    await_offloaded(copy.data, "t", 4)
+    await_offloaded(copy.data, "t", 3)
     assert copy.values("t") == copy.values("v") == wanted[:3]
     with copy.join("t") as member:
         member.acknowledge(member.take(3))
-        copy.await_finished(member, 4)
+        copy.await_finished(member, 3)
     with away(copy.store):
         copy.restart()
         copy.mirrored("t", says=WAITS)
