@@ -194,36 +194,17 @@ static bool plan_only_narrows(const struct plan_item *item)
 }
 
 /* item: changes or deletes a view. source: changes the source's serializers. */
-static void plan_order_view(struct plan_work *work, struct plan_item *item,
+static void plan_order_view(struct plan_item *item,
                             const struct plan_item *source)
 {
     item->is_early = item->kind == PLAN_DELETE || plan_only_narrows(item) ||
                      plan_only_removes(source);
-    if (!item->is_early && !plan_only_appends(source)) {
-        plan_warn(work->arena, item,
-                  STR_LIT("for a moment, the old view runs behind the new "
-                          "serializers of its source: if a mask moves between "
-                          "them, apply the change that hides more first"));
-    }
-}
-
-/* sources: the items that change serializers, by topic. It removes those with
- * views, so that each is judged once. */
-static void plan_warn_of_sources(struct plan_work *work, struct map *sources)
-{
-    struct topic *view;
-    size_t at = 0;
-
-    while (topics_next_view(&work->input->state->topics, &at, &view)) {
-        struct plan_item *source = map_remove(sources, view->view_of);
-
-        if (source != NULL && source->warnings_count == 0 &&
-            source->reveals.len == 0 &&
-            !plan_only_appends(source) && !plan_masks_no_less(work, source)) {
-            plan_warn(work->arena, source,
-                      STR_LIT("the topic has views: if its serializers mask "
-                              "less now, the views may show more"));
-        }
+    if (!item->is_early && !plan_only_appends(source) &&
+        item->reveals.len == 0) {
+        item->reveals =
+            STR_LIT("for a moment, the old view runs behind the new "
+                    "serializers of its source: if a mask moves between "
+                    "them, apply the change that hides more first");
     }
 }
 
@@ -243,14 +224,13 @@ static void plan_order_views(struct plan_work *work)
         if (item->kind == PLAN_LINEUP) {
             (void)map_put(&sources, item->name, item);
         } else if (source != NULL) {
-            plan_order_view(work, item, source);
+            plan_order_view(item, source);
         } else if (changes_view && item->kind == PLAN_VIEW &&
                    work->input->is_for_broker) {
             /* A start may have skipped the serializers of the source. */
             item->is_early = plan_only_narrows(item);
         }
     }
-    plan_warn_of_sources(work, &sources);
     map_fini(&sources);
 }
 
