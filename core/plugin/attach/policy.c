@@ -27,3 +27,13 @@ struct chain_member policy_member(const struct attachment *attachment,
             (attachment->flags & ATTACHMENT_ALLOWS_KEY_CHANGE) != 0,
         .is_shadow = attachment->mode == ATTACHMENT_SHADOW};
 }
+
+enum chain_on_error policy_of_codecs(const struct lineup *lineup)
+{
+    for (int32_t i = 0; i < lineup->count; i++) {
+        if ((lineup->items[i].flags & ATTACHMENT_HAS_CODEC) != 0) {
+            return policy_on_error(lineup->items[i].on_fetch_error);
+        }
+    }
+    return CHAIN_ON_ERROR_DEFAULT;
+}

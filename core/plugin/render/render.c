@@ -154,11 +154,12 @@ static bool render_next(struct render *render, struct str *rest,
 /* Whether the reader waits at a record for which a plugin has just overrun. */
 static bool render_must_pause(const struct render *render)
 {
-    const struct plugin_set *plugins = render->plugins;
+    struct runner *runner;
+    int32_t place = 0;
 
-    for (int32_t i = 0; i < plugins->lineup->count; i++) {
-        if (runner_has_overrun(plugins->items[i], render->partition,
-                               render->first_offset, render->now_ms)) {
+    while ((runner = plugin_set_next(render->plugins, &place)) != NULL) {
+        if (runner_has_overrun(runner, render->partition, render->first_offset,
+                               render->now_ms)) {
             return true;
         }
     }

@@ -49,10 +49,12 @@ static void problems_add_stop(struct problems *problems, struct str name,
     const struct topic *topic =
         topics_find(&controller_state(controller)->topics, name);
     bool is_view = topic != NULL && topic_is_view(topic);
+    const struct topic_view *view = is_view ? view_read_topic(topic) : NULL;
     struct problem problem = {.kind = PROBLEM_PLUGIN,
                               .cause = is_view ? "view_stopped" : "stopped"};
 
-    if (stop.last_ms == 0 || now_ms - stop.last_ms > PROBLEMS_STOPPED_MS) {
+    if (stop.last_ms == 0 || now_ms - stop.last_ms > PROBLEMS_STOPPED_MS ||
+        (view != NULL && !view->stops_on_error)) {
         return;
     }
     problem.text = arena_printf(
