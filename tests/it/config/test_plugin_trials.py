@@ -162,9 +162,9 @@ SCHEMAS = {
       "definitions":{"a":{"properties":{"FIELD":{}}}}}""",
 }
 READERS = """{ out = {}, t = { partitioner = { 'by-field', field = 'to.FIELD' },
-  serializers = { { 'redact', mask = { 'to.city', 'to.FIELD' } } } } }
-views = { v = { from = 't', where = { ['value.to.FIELD'] = 'x' },
-                tombstones = false },
+  serializers = { { 'redact', mask = { 'to.city', 'to.FIELD' },
+                    on = 'fetch' } } } }
+views = { v = { from = 't', where = { ['value.to.FIELD'] = 'x' } },
           other = { from = 't', select = 'n' } }
 pipelines = { p = { from = 'v', to = 'out', processor = inline [[
   return { api = 1, on_record = function(record)

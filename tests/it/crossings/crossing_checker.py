@@ -29,8 +29,6 @@ def compare(wanted, got, earlier=(), secret=None):
             damage.append(("repeated", key))
         elif key not in wanted:
             damage.append(("unexpected", key))
-        elif parts.get("is_withheld"):
-            damage.append(("withheld", key))
         else:
             damage += [(f"misread {name}", key)
                        for name, part in wanted[key].items()

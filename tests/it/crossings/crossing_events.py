@@ -53,8 +53,13 @@ def promote(world):
 
 
 def expire(world):
-    """An operator lowers the retention until all records are deleted."""
+    """An operator lowers the retention until all records are deleted, or
+    retention waits for their reader."""
     def await_deletion(case):
+        if case.reader.has_lasting_report and case.reader.has_position:
+            until(lambda: f'retention of "{case.name}-' in " ".join(
+                world.main.attempt("doctor").stdout.split()), pause=0.2)
+            return
         for site in case.origin, world.main:
             until(lambda site=site: site.is_empty(case.topic.stored), pause=0.1)
         if not case.reader.has_position:

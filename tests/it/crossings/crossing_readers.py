@@ -27,8 +27,7 @@ def parts_of(line):
     return row["key"], {
         "value": decode(value), "schema": schema_id(value),
         "timestamp": row["timestamp"], "partition": row["partition"],
-        "trace": headers.get("trace"), "headers": headers,
-        "is_withheld": value is None and "tidemark.mark" in headers}
+        "trace": headers.get("trace"), "headers": headers}
 
 
 class Consumer:

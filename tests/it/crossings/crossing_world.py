@@ -136,7 +136,10 @@ class Case:
                 producer.abort().await_markers()
             return
         with self.origin.connect() as raw:
-            calls.append(raw, self.name, records.batch(values, **options))
+            part = calls.produce(raw, self.name,
+                                 records.batch(values, **options))
+        if part["ErrorCode"]:
+            raise RefusedError(str(part))
 
     def write(self, form, customers):
         one = batch(form, self.secret, customers)

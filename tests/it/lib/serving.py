@@ -25,7 +25,7 @@ class Serving(Folder):
         """Creates the topic or changes its serializers."""
         self.config(f'topics = {{ ["{topic}"] = {{ '
                     f"serializers = {{ {serializers} }}, {more} }} }}")
-        self.run("apply", "--yes")
+        self.run("apply", "--yes", "--allow-reveal")
 
     def connect(self):
         return Connection(self.broker.bootstrap)

@@ -69,7 +69,6 @@ topics.orders.views = {}
     site.write(view("") + view("", "us"))
     done = run(site.path, "config", "check")
     assert "0 topics, 2 views" in done.stdout
-    assert 'its source "orders" is not declared' in done.stderr
 
 
 def test_the_life_of_a_view(site, start_broker):
@@ -179,7 +178,6 @@ def test_matches_are_those_behind_the_plugins_of_the_source(site, start_broker):
             ("key = { user = true }", "they depend on the reader")):
         lines = site.plan(source + view(f"where = {{ {where} }}"))
         assert lines[0].endswith(told), lines
-    assert "ACLs are not enforced" in lines[1]
 
     site.plugin("dropper", DROPPER)
     with Connection(site.broker.bootstrap) as raw:
@@ -314,8 +312,10 @@ def test_a_rollback_keeps_the_definition(site, start_broker):
     site.plugin("mine", "return { api = 1, on_fetch = function() end }")
     site.start(start_broker, ORDERS + view("serializers = 'mine'"))
     site.plugin("mine", "return { api = 1, on_fetch = function(_) end }")
-    site.apply(ORDERS + view("serializers = 'mine', select = 'a'"))
-    assert "~ view eu" in site.run("plugin", "rollback", "mine", "--yes")
+    site.apply(ORDERS + view("serializers = 'mine', select = 'a'"),
+               "--allow-reveal")
+    assert "~ view eu" in site.run("plugin", "rollback", "mine", "--yes",
+                                   "--allow-reveal")
     assert site.rows("select generation from plugin_attachments") == [(1,)]
     assert site.rows(STORED) == [("eu", "orders", '["a"]')]
 

@@ -77,7 +77,8 @@ def test_each_record_is_decoded_by_the_codec_that_stored_it(folder):
 
 def test_prefixes_tombstones_masks_and_a_disabled_plugin(folder):
     folder.config("topics = { plain = {}, packed = { serializers = "
-                  "{ 'msgpack' } }, masked = { serializers = { 'mask' } } }")
+                  "{ 'msgpack' } }, masked = { serializers = "
+                  "{ { 'mask', on_fetch_error = 'mark' } } } }")
     folder.start()
     with Connection(folder.broker.bootstrap) as raw:
         for topic in ("plain", "packed"):

@@ -62,7 +62,7 @@ def shop(tmp_path_factory):
                 key=[b"k%d" % n for n in ids], timestamp=1000 + first,
                 headers=[[("trace", b"t")]] * 100))
         calls.append(raw, "orders", batch([b"{}", None]), partition=1)
-        secure.add_user("ann", "--read", "*")
+        secure.add_user("ann", "--read", "*", "--allow-reveal")
         secure.add_user("bob", "--read", "german")
         secure.ann, secure.bob = secure.remote("ann"), secure.remote("bob")
         secure.raw = raw

@@ -291,11 +291,11 @@ def test_a_standby_copies_history_and_tiers_it(tmp_path, start_broker):
         calls.trim(raw, "t", 1)
     until(lambda: tiering.starts(copy.data, "t")[0] == 1)
 
-    await_offloaded(copy.data, "t", 5)
+    await_offloaded(copy.data, "t", 4)
     copy.mirrored("t", lag=0)
     copy.run("mirror", "promote", "old", "--yes")
     copy.send("t", wanted[4])
-    await_offloaded(copy.data, "t", 6)
+    await_offloaded(copy.data, "t", 5)
     assert copy.values("t") == wanted[1:]
 
 

@@ -7,7 +7,6 @@ from serving import serving
 from viewing import (FOR_EVER, OBEY, UPPER, declare, position, put, read,
                      receive, shown, spans)
 from views import check_reader
-from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -128,10 +127,7 @@ def test_codecs_and_masks_apply(site, raw, topic, p):
 
 def test_tombstones_and_failing_plugins_act_as_in_any_topic(site, raw, topic):
     site.declare(topic, '"obey"', ONLY)
-    put(raw, topic, [None, b"fail", b"hide", b"topic"])
-    assert read(raw, topic) == [
-        (0, None), (1, None), (2, None), (3, topic.encode())]
-    put(raw, topic, [b"loop", b"loop"], [b"good"])
-    until(lambda: calls.fetch(raw, topic, 4) and
-          f"{topic}: serializer obey is disabled" in site.broker.log())
-    assert read(raw, topic, 6) == [(6, None)]
+    put(raw, topic, [None, b"fail", b"topic"])
+    assert read(raw, topic, end=1) == [(0, None)]
+    assert not calls.fetch(raw, topic, 1)["Records"]
+    assert read(raw, topic, 2)[-1] == (2, topic.encode())

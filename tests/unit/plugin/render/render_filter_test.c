@@ -152,7 +152,7 @@ static void filter_refuses_a_damaged_batch(void **state)
 static void filter_hides_failures_whatever_their_policy(void **state)
 {
     (void)state;
-    define("\"tombstones\":true");
+    define("\"on_error\":\"skip\",\"tombstones\":true");
     attach(&f.filter.source);
     assert_string_equal(filter("fail drop mark null a"), "108 110 <120");
     assert_int_equal(f.member.tally.failures, 3);

@@ -82,7 +82,7 @@ static void all_keys_are_taken(void **state)
     assert_null(taken.views[1].serializers);
     assert_string_equal(
         view_write(&taken.views[1].view, &arena).ptr,
-        quoted("{'from':'orders','on_error':'skip','select':['country','id'],"
+        quoted("{'from':'orders','on_error':'stop','select':['country','id'],"
                "'tombstones':false,'where':{'value.country':['DE','FR']}}")
             .ptr);
     assert_false(taken.views[2].is_absent);
@@ -113,7 +113,7 @@ static void every_test_is_stored(void **state)
 static void two_spellings_have_the_same_stored_form(void **state)
 {
     static const char *const rows[][2] = {
-        {"", "on_error = 'skip', tombstones = false, state = 'present'"},
+        {"", "on_error = 'stop', tombstones = true, state = 'present'"},
         {"where = { key = 'a' }", "where = { key = { 'a', 'a' } }"},
         {"where = { key = { 1, 2 } }", "where = { key = { '2', 1.0 } }"},
         {"where = { ['value.a'] = 100 }", "where = { ['value.a'] = 1e2 }"},
