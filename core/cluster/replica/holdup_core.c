@@ -44,6 +44,8 @@ const char *holdup_text(enum holdup_cause cause)
         return "has an open transaction";
     case HOLDUP_STORE:
         return "waits for the store of tiered storage";
+    case HOLDUP_FAILURE:
+        return "waits for a plugin or a view that fails";
     case HOLDUP_NEW_LEADER:
         return "has a new leader, which producers get 15 s to find";
     case HOLDUP_NO_LEADER:

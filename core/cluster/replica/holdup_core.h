@@ -26,6 +26,7 @@ enum holdup_cause {
     HOLDUP_BARRIER,
     HOLDUP_TRANSACTION,
     HOLDUP_STORE, /* of one Fetch; our other clients are told this too */
+    HOLDUP_FAILURE, /* of one Fetch; only our commands are told this */
     /* Refusals: each producer will send its old records at its own time. */
     HOLDUP_NEW_LEADER = 16,
     HOLDUP_NO_LEADER,
