@@ -24,7 +24,9 @@ static bool plan_may_have_entries(const struct plan_work *work,
         return false;
     }
     if (last != NULL && uuid_eq(last->state.id, topic->id)) {
-        return last->state.keys > 0;
+        /* Between two windows, it could get an entry before the apply. */
+        return last->state.keys > 0 ||
+               (last->state.time_ms > 0 && !pipeline->is_paused);
     }
     return topic->settings.mirror != MIRROR_NONE ||
            (last == NULL && state_pipeline_has_run(state, pipeline));

@@ -130,6 +130,8 @@ def test_a_join_of_record_keys_leaves_no_state(op):
         op.send(topic, {"key": '{"id":1}', "value": "1",
                         "timestamp": now_ms() - 60_000})
     op.status(lag=0, state_keys=0)
+    assert plan(op, JOIN)  # it could get the next record before the apply
+    pause(op, "'join', within = '1s', grace = '1s'")
     assert not plan(op, JOIN)
 
 
