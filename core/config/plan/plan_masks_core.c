@@ -2,9 +2,8 @@
  *
  * A plugin's `hides` names the options that list its fields, and its option
  * `except` lists the readers that see them. Weakening such a mask needs
- * --allow-reveal, and so does each change of a view's plugin that runs at a
- * fetch. Another plugin of a topic has not said that it hides anything, so it
- * gets a warning. */
+ * --allow-reveal. So does removing any plugin that runs at a fetch, or changing
+ * one of a view. Editing another plugin of a topic only gets a warning. */
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
@@ -163,10 +162,12 @@ static void masks_compare(const struct plan_work *work, struct plan_item *item,
     bool stays =
         wanted != NULL && str_eq(wanted->spec.words.mode, STR_LIT("live"));
     bool at_fetch = (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+    bool reveals = traits.hides || item->resource == RESOURCE_VIEW;
     const char *text = NULL;
 
     if (at_fetch &&
         (!stays || (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0)) {
+        reveals = true;
         text = "no longer runs at a fetch, so readers get everything that it "
                "hides in stored records";
     } else if (traits.hides &&
@@ -180,8 +181,7 @@ static void masks_compare(const struct plan_work *work, struct plan_item *item,
         text = "hides fields, which new records may keep after this change";
     }
     if (text != NULL) {
-        (traits.hides || item->resource == RESOURCE_VIEW ? masks_reveal
-                                                         : plan_warn)(
+        (reveals ? masks_reveal : plan_warn)(
             arena, item, arena_printf(arena, "%s %s", now->plugin.ptr, text));
     }
 }
@@ -257,24 +257,4 @@ void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item)
             masks_compare(work, item, pair);
         }
     }
-}
-
-bool plan_masks_no_less(const struct plan_work *work,
-                        const struct plan_item *item)
-{
-    struct plan_item copy = *item;
-
-    for (size_t i = 0; i < item->plugins_count; i++) {
-        const struct attachment *now = item->plugins[i].attached;
-
-        if (now != NULL &&
-            !traits_of_stored(now, work->input->state->plugins).lists_all) {
-            return false;
-        }
-    }
-    copy.warnings = NULL;
-    copy.warnings_count = 0;
-    copy.reveals = STR_NULL;
-    plan_warn_of_masks(work, &copy);
-    return copy.warnings_count == 0 && copy.reveals.len == 0;
 }

@@ -135,9 +135,6 @@ void plan_list_protected(struct plan_work *work);
 /* plan_masks_core.c: sets `reveals` if a mask would hide less, and warns of
  * other serializers that might. */
 void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item);
-/* Whether the item surely hides all that its stored serializers hide. */
-bool plan_masks_no_less(const struct plan_work *work,
-                        const struct plan_item *item);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */

@@ -286,11 +286,12 @@ static void policy_put_in_order(struct policy_look *own,
     own->loss = policy_loss_open(look->state.auth, &early);
     if (policy_loss_ends_session(&own->loss, &caller)) {
         policy->early_count = 0;
-        (void)policy_warn(
+        policy_warn(
             own,
             STR_LIT("your own login changes, so rights are revoked only after "
                     "views and serializers have changed: for a moment, former "
-                    "readers may see more; apply the revocations first"));
+                    "readers may see more; apply the revocations first"))
+            ->reveals = true;
     }
     policy_loss_close(&own->loss);
 }

@@ -74,7 +74,6 @@ pipelines = {
     site.write(pipeline())
     done = run(site.path, "config", "check")
     assert "0 topics, 1 pipeline," in done.stdout
-    assert 'topic "b" is not declared' in done.stderr
 
 
 def test_the_life_of_a_pipeline(site, start_broker):

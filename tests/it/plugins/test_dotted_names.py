@@ -11,9 +11,9 @@ from waiting import until
 pytestmark = pytest.mark.ours
 
 ROOT = pathlib.Path(__file__).parents[3]
-LAB = """topics = { ["lab.samples"] = {}, ["lab.results"] = {},
-    reports = { config = { ["retention.ms"] = -1 } },
-    costs = { config = { ["retention.ms"] = -1 } } }
+LAB = """defaults = { config = { ["retention.ms"] = -1 } }
+  topics = { ["lab.samples"] = {}, ["lab.results"] = {}, reports = {},
+    costs = {} }
   pipelines = {
     match = { from = { "lab.samples", "lab.results" }, to = "reports",
       processor = { "join", by = "id", grace = "1h" } },

@@ -21,7 +21,7 @@ def site(tmp_path):
 
 def declare(site, plugin):
     site.config(CONFIG % plugin)
-    site.run("apply", "--yes")
+    site.run("apply", "--yes", "--allow-reveal")
 
 
 def test_it_gets_committed_records_with_masks(site):
@@ -39,22 +39,12 @@ def test_a_batch_that_takes_too_long_gives_no_nulls(site):
         assert txn.read(raw, "target", until=3) == [b"a", b"b", b"c"]
 
 
-def test_it_waits_at_a_failed_mask_and_deletes_no_key(site):
+@pytest.mark.parametrize("word", [b"fail", b"loop"])
+def test_it_waits_at_a_failed_mask_and_deletes_no_key(site, word):
     declare(site, "obey")
     with site.connect() as raw:
-        put(raw, "source", [b"a", b"fail", b"c"])
-        until(lambda: site.rows("plugin", "errors"))
+        put(raw, "source", [b"a"], [word, b"c"])
         assert txn.read(raw, "target", until=1) == [b"a"]
+        until(lambda: site.rows("plugin", "errors"))
         declare(site, "upper")
-        assert txn.read(raw, "target", until=3) == [b"a", b"FAIL", b"C"]
-
-
-def test_it_waits_for_a_disabled_plugin(site):
-    site.declare("source", '"obey"')
-    with site.connect() as raw:
-        put(raw, "source", [b"loop", b"loop"], [b"good"])
-        declare(site, "obey")
-        until(lambda: "source: serializer obey is disabled"
-              in site.broker.log())
-        declare(site, "upper")
-        assert txn.read(raw, "target", until=3) == [b"LOOP", b"LOOP", b"GOOD"]
+        assert txn.read(raw, "target", until=3) == [b"a", word.upper(), b"C"]

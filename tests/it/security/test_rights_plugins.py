@@ -88,7 +88,7 @@ def test_dead_letters_are_read_only_with_their_exact_name(site):
         write(shop, "notes", b"bad")
         assert read(shop, "notes.dlq") == 29
         acls.create(boss, acl("shop", READ, "notes.dlq"))
-        assert read(shop, "notes.dlq") == ["bad"]
+        assert read(shop, "notes.dlq") == ["bad to User:shop[]"]
         assert b"tidemark.dlq.principal" + records.field(b"User:shop") in (
             calls.fetch(shop, "notes.dlq")["Records"])
 
