@@ -118,6 +118,8 @@ void render_chain_enter(struct render_chain *chain,
                               header->leader_epoch);
     if (codec >= 0) {
         render_chain_add(chain, plugins->codecs[codec], PLUGIN_DECODE);
+        chain->members[chain->count - 1].on_error =
+            policy_of_codecs(plugins->lineup);
     }
 }
 
