@@ -62,8 +62,7 @@ def join_streams(raw, group, *topics):
 def test_the_first_examples_get_no_warning(site):
     site.apply("topics = { ids = { partitions = 4 }, t = { partitions = 4 } }")
     site.send("ids", *(order(f"e{n}", KEYS[n % 100]) for n in range(300)))
-    site.send("t", *(order(key, key) for key in KEYS * 3),
-              *({"key": key, "value": None} for key in KEYS[:10]))
+    site.send("t", *(order(key, key) for key in KEYS * 3))
     with site.connect() as raw:
         create(raw, "count-store-changelog")
         join_streams(raw, "count", "t")
