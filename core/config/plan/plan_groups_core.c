@@ -52,6 +52,7 @@ static void plan_warn_of_queues(struct plan_work *work, struct plan_item *item,
         count += MAX(more, 0);
     }
     if (count > 0) {
+        item->drops_jobs = true;
         plan_warn(work->arena, item,
                   arena_printf(
                       work->arena,

@@ -147,10 +147,10 @@ struct state_result {
     /* Of change_queues, until the next command; and the broker that sent it. */
     struct command_change_queues queues;
     int32_t queues_leader;
+    bool queues_reset; /* or deleted */
+    bool groups_cut;   /* see cuts_has_old_members() */
     /* Of reopen_jobs, likewise: only the offsets that were finished. */
     struct command_reopen_jobs reopened;
-    bool queues_reset;      /* or deleted */
-    bool groups_cut;        /* see cuts_has_old_members() */
     struct str stale_group; /* the last one whose commit cuts_ignore() took */
     bool auth_changed;
     bool defaults_changed;

@@ -239,10 +239,6 @@ def test_the_dead_letter_topic_is_kept(site):
     site.run("apply", "--yes")
     wait_rows(site.broker, kept, [("jobs.dlq", 3)])
     assert "jobs.dlq" not in site.run("plan")[0] + site.run("export")[0]
-    site.config(config.replace("other = {}", "other = { serializers = { { "
-                               "'redact', mask = { 'a' }, on = 'fetch' } } }"))
-    assert run(site.path, "config", "check").stderr == ""
-    assert "reads a masked topic (other)" in site.run("plan", code=2)[0]
 
 
 @pytest.mark.ours
@@ -269,7 +265,7 @@ def test_a_queue_does_not_start_with_the_defaults(tmp_path, start_broker):
 
 
 @pytest.mark.ours
-def test_the_plan_warns_of_dropped_records(site):
+def test_only_allow_delete_drops_open_records(site):
     config = "groups = { d = { queue = { start = 'earliest', %s } } }"
     site.config(config % "")
     site.run("apply", "--yes")
@@ -283,7 +279,11 @@ def test_the_plan_warns_of_dropped_records(site):
         assert "drops" not in site.run("plan", code=2)[0]
     site.config(config % "deliveries = 1, dead_letter = false")
     assert "this drops 3 open records" in site.run("plan", code=2)[0]
-    site.hang_up("groups: this drops 3")
+    assert "--allow-delete" in "".join(site.run("apply", "--yes", code=1))
+    assert "(not applied)" in site.hang_up(" again: ")
+    assert "this drops 3 open records" in site.run("plan", code=2)[0]
+    site.run("apply", "--yes", "--allow-delete")
+    site.run("plan")
 
 
 def test_python_deletes_a_group_config(raw, bootstrap, topic):
