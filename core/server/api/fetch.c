@@ -676,7 +676,7 @@ static int16_t fetch_wire_err(const struct fetch *f, enum err err)
 }
 
 /* Tells our own clients why a partition has no records, or has failed. */
-static void fetch_note_store(const struct fetch *f, struct fetch_item *item)
+static void fetch_note_holdup(const struct fetch *f, struct fetch_item *item)
 {
     bool is_held = item->err ? err_wire(item->err) == ERR_KAFKA_STORAGE_ERROR
                              : item->awaits_store && item->range.bytes == 0;
@@ -686,13 +686,16 @@ static void fetch_note_store(const struct fetch *f, struct fetch_item *item)
          lookup_is_by_operator(f->r))) {
         item->holdup.cause = HOLDUP_STORE;
         item->holdup.behind_ms = INT64_MAX;
+    } else if (item->has_halted && item->range.bytes == 0 && !f->is_by_worker &&
+               lookup_is_by_operator(f->r)) {
+        item->holdup.cause = HOLDUP_FAILURE;
     }
 }
 
 static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
                               struct fetch_response_partition *out)
 {
-    fetch_note_store(f, item);
+    fetch_note_holdup(f, item);
     fetch_response_partition_init(out);
     out->partition_index = item->wish->partition;
     out->error_code = fetch_wire_err(f, item->err);

@@ -297,9 +297,11 @@ static void receiver_note_held(struct receiver *receiver,
                                struct receiver_partition *part,
                                const struct fetch_response_partition *in)
 {
-    if (in->records.bytes > 0 || in->last_stable_offset < 0 ||
-        in->last_stable_offset > part->position ||
-        in->high_watermark <= part->position) {
+    bool fails = in->holdup == HOLDUP_FAILURE;
+
+    if (!fails && (in->records.bytes > 0 || in->last_stable_offset < 0 ||
+                   in->last_stable_offset > part->position ||
+                   in->high_watermark <= part->position)) {
         part->held_since_ms = 0;
     } else if (part->held_since_ms == 0) {
         part->held_since_ms = client_now_ms();
@@ -308,9 +310,11 @@ static void receiver_note_held(struct receiver *receiver,
         receiver->told_held = true;
         fprintf(stderr,
                 "tidemark: \"%.*s-%" PRId32 "\" waits at offset %" PRId64
-                " for an open transaction; see `tidemark transaction list`, or "
-                "for keep_order `tidemark topic describe`\n",
-                STR_ARG(receiver->topic), part->index, part->position);
+                " for %s\n",
+                STR_ARG(receiver->topic), part->index, part->position,
+                fails ? "a plugin or a view that fails; see `tidemark doctor`"
+                      : "an open transaction; see `tidemark transaction list`, "
+                        "or for keep_order `tidemark topic describe`");
     }
 }
 

@@ -35,7 +35,7 @@ struct receiver_partition {
     int32_t cut_epoch;
     int64_t cut_offset;
     int64_t lost; /* out: how far the position went back, to cut_offset */
-    /* Private: since when an open transaction holds it; 0: none does. */
+    /* Private: since when a transaction or a failure holds it; 0: none does. */
     int64_t held_since_ms;
     /* Out: all missed offsets lie between these, since the caller has set
      * gap_end to 0. */

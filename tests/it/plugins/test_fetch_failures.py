@@ -1,5 +1,6 @@
 """A plugin's failure in a fetch is never a result: the reader waits."""
 import pathlib
+import subprocess
 from collections.abc import Callable
 
 import pytest
@@ -101,6 +102,17 @@ def test_a_reset_gets_a_group_past_the_record(site: Site, config: str) -> None:
     site.run("group", "reset", "g", "--topic", "t", "--partition", 0,
              "--to", 2, "--yes")
     assert site.run("consume", "t", "--group", "g", "--to", "end") == "C\n"
+
+
+def test_consume_says_why_it_waits(site: Site) -> None:
+    site.apply(topics('"own"'), own=FAILS)
+    put(site, ("a", "error"))
+    with subprocess.Popen([clients.PROGRAM, "consume", "t", "--to", "end",
+                           "--server", site.bootstrap], text=True,
+                          stderr=subprocess.PIPE) as consumer:
+        told = consumer.stderr.readline()
+        consumer.terminate()
+    assert '"t-0" waits at offset 0 for a plugin or a view that fails' in told
 
 
 def test_pipelines_mirrors_and_sql_copy_no_failure(
