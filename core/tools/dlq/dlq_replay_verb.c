@@ -281,13 +281,9 @@ static enum err dlq_job_advise(struct cli *cli, struct dlq_topic *dlq)
         &cli->why, ERR_INVALID,
         "the dead letters of a pipeline cannot be replayed: to process them, "
         "rewind it, which writes all its output again. Apply paused = true, "
-        "run `tidemark group reset " PIPELINE_ID_PREFIX "%.*s --to first`%s, "
+        "run `tidemark group reset " PIPELINE_ID_PREFIX "%.*s --to first`, "
         "and remove paused",
-        STR_ARG(dlq->topic),
-        has_state ? arena_printf(&dlq->arena, " and `tidemark topic delete %s`",
-                                 state.ptr)
-                        .ptr
-                  : "");
+        STR_ARG(dlq->topic));
 }
 
 /* The letters of a pipeline have no topic to go back to. */

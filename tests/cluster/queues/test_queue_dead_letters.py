@@ -53,10 +53,10 @@ def test_reopened_jobs_reach_each_leader_and_survive_it(new_cluster):
     with share.Member(cluster.bootstrap, "g", "jobs") as member:
         member.acknowledge(member.take(6), share.REJECT)
         await_letters(6)
-        cluster[1].cli("dlq", "replay", "jobs")
+        cluster[1].cli("dlq", "replay", "jobs", "--server", cluster.bootstrap)
         member.acknowledge(member.take(6), share.REJECT)
         await_letters(12)
-    cluster[2].cli("dlq", "replay", "jobs")
+    cluster[2].cli("dlq", "replay", "jobs", "--server", cluster.bootstrap)
     for node in cluster:
         node.kill()
     cluster.start()

@@ -7,7 +7,7 @@ import pytest
 import clients
 from clients import Record
 from plugin_folders import Kit
-from serving import Serving, read, serving
+from serving import Serving, read, serving, value_of
 
 pytestmark = pytest.mark.ours
 
@@ -38,7 +38,8 @@ def test_shipped_plugins_validate_mask_and_place_it(served: Serving,
         Record(b"k", value, [])
         for value in [prefix + ADA for prefix in PREFIXES] + bad], partition=0)
     assert read(served, on) == [(1, prefix + MASKED) for prefix in PREFIXES]
-    assert read(served, f"{on}.dlq") == [(0, value) for value in bad]
+    bad[3] = PREFIXES[1] + MASKED  # the only one that the mask can change
+    assert [value_of(row) for row in served.rows("dlq", "show", on)] == bad
 
 
 @pytest.mark.parametrize("body,wanted", [

@@ -28,7 +28,7 @@ topics = {
   coded = { serializers = { "msgpack" } },
 }
 views = { ids = { from = "coded", select = { "id" } },
-          all = { from = "viewed" } }
+          all = { from = "viewed", on_error = "skip" } }
 groups = {
   ["own*"] = { queue = { start = "earliest", dead_letter = true } },
   ["routed*"] = { queue = { start = "earliest", dead_letter = true,

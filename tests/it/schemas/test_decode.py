@@ -299,8 +299,8 @@ def test_json_schema_refuses_avro_and_dlq_decodes_it(one):
     assert "not JSON" in row["reason"] and row["decoded"] == ADA_JSON
     assert ADA_JSON in one.run("dlq", "show", topic)[0]
     replay = ["dlq", "replay", topic, "--dry-run"]
-    assert ADA_JSON in one.run(*replay)[0]
-    assert one.rows(*replay, "--fix", "name")[0]["value"] == "-Ada"
+    assert ADA_JSON in one.run(*replay, code=1)[0]
+    assert one.rows(*replay, "--fix", "name", code=1)[0]["value"] == "-Ada"
 
 
 def test_trials_of_a_plugin(one):
