@@ -139,7 +139,7 @@ topics = { plain = {}, own = { config = { ["retention.ms"] = "TIME" } },
 
 def test_a_broker_keeps_the_retention_that_is_stored(tmp_path, start_broker):
     site = Site(tmp_path, start_broker, DURATIONS.replace("TIME", "52w"))
-    site.restart(DURATIONS.replace("TIME", "6M").replace('"a"', '"b"')
+    site.restart(DURATIONS.replace("TIME", "6M").replace('"a"', '"a", "b"')
                  + """topics.new = { config = { ["retention.ms"] = "6M",
                         ["min.compaction.lag.ms"] = "6M" } }""")
     assert site.broker.log().count(MONTHS) == 6

@@ -36,7 +36,8 @@ def shop(tmp_path_factory):
     with running(CONFIG=str(config)) as secure:
         secure.add_user("ann", "--read", "test_*", "--write", "test_*",
                         "--read", "mails", "--read", "people.de")
-        secure.add_user("ops", "--read", "mails", "--role", "support")
+        secure.add_user("ops", "--read", "mails", "--role", "support",
+                        "--allow-reveal")
         with secure.connect(BOSS) as secure.boss, \
                 secure.connect("ann") as secure.ann:
             yield secure

@@ -79,7 +79,8 @@ def shop(tmp_path_factory):
         secure.add_user("hush", "--read", "wages")
         for user in ("ann", "ops"):
             secure.add_user(user, "--read", "orders*", "--group", "billing*",
-                            *(["--role", "support"] if user == "ops" else []))
+                            *(["--role", "support", "--allow-reveal"]
+                              if user == "ops" else []))
         secure.run("acl", "allow", "User:ops", "alter", "--cluster")
         secure.run("acl", "allow", "User:ann", "describe",
                    "--transactional-id", "billing*")
