@@ -34,7 +34,7 @@ for i = 1, %d do
   topics["s" .. i] = { partitions = 2, partitioner = "s" .. i }
 end
 for i = 1, %d do
-  topics["loop" .. i] = { partitioner = "loop" }
+  topics["loop" .. i] = { partitioner = { "loop", on_error = "keep" } }
 end
 """
 

@@ -211,6 +211,10 @@ static void paths_find_in_schema(struct look_paths *paths,
                            str_eq(str_of(path.owner), at->plugin);
 
             path.is_unknown = is_same ? names.is_unknown : path.is_unknown;
+            /* The schema gives the path other names, as in a oneof. */
+            if (is_same && path.mask != NULL && names.count > 1) {
+                path.mask->is_at_any_depth = true;
+            }
             if (!is_same || !names.is_field) {
                 paths->items[kept++] = path;
             }

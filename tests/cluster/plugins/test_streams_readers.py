@@ -55,7 +55,7 @@ def test_repartition_is_the_remedy(tmp_path, record_property):
         until(lambda: not site.rows("sql", "select * from members"), 60,
               pause=0.5)
         (tmp_path / "config.lua").write_text(CONFIG % BY_SIZE.replace(
-            "'size'", "'size', on_error = 'reject'"))
+            "'size'", "'size', on_error = 'keep'"))
         assert 'groups "cured", "plain"' in site.run("plan", code=2)
         (tmp_path / "config.lua").write_text(CONFIG % "'murmur2'")
         plan = site.run("plan", code=2)

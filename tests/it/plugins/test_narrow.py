@@ -170,7 +170,7 @@ def crc32_partition(key, partitions):
     (send_python, '"leaves"', "", java_partition),
     (send_confluent, '"leaves"', 'hash = "murmur2"', java_partition),
     (send_python, '"stays"', 'hash = "crc32"', crc32_partition),
-    (send_python, '"fails"', "", java_partition),
+    (send_python, '"fails", on_error = "keep"', "", java_partition),
     (send_python, '"by-key", apply_to = "unkeyed"', "", java_partition)))
 def test_unplaced_records_go_where_their_client_would_send_them(
         tmp_path, send, plugin, more, choose):

@@ -163,7 +163,7 @@ def test_plugins_and_their_errors_are_tables(start_broker, tmp_path):
     (tmp_path / "plugins/by-region.lua").write_text(source)
     config = tmp_path / "config.lua"
     config.write_text("topics = { orders = { partitions = 2,\n"
-                      "  partitioner = 'by-region' } }\n")
+                      "  partitioner = { 'by-region', on_error = 'keep' } } }")
     broker = start_broker(CONFIG=str(config))
     wait_rows(broker, "select topic, stage, plugin, generation, mode, by_file,"
               " by_line from plugin_attachments",
