@@ -38,8 +38,8 @@ def put(cluster, key, value, topic="t"):
 
 
 def alter(cluster, config):
-    cluster[1].cli("topic", "alter", "t", "--config", config, "--server",
-                   cluster.bootstrap)
+    cluster[1].cli("topic", "alter", "t", "--config", config, "--allow-delete",
+                   "--server", cluster.bootstrap)
 
 
 def add_brake(cluster):

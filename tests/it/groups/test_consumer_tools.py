@@ -275,7 +275,7 @@ def test_a_reset_needs_an_empty_group(bootstrap, data_dir, raw, topic, member):
                 in run(*args, code=1))
     member.leave()
     run(*reset)
-    assert calls.committed(raw, topic) == {(topic, 0): 0}
+    assert calls.committed(raw, topic) == {(topic, 0): 0, (topic, 1): 0}
     assert "protocol: consumer" in Cli(bootstrap).run(
         "group", "describe", topic)
     run("delete", topic)
