@@ -756,7 +756,7 @@ def test_replay_and_reset_say_how_to_process_records_again(op):
         advice[name] = op.run("dlq", "replay", name, code=1)
     assert 'from = "one.dlq"' in advice["one"]
     assert "group reset tidemark.pipeline.two --to first`, " in advice["two"]
-    assert "--to first` and `tidemark topic delete p.state`" in advice["p"]
+    assert "group reset tidemark.pipeline.p --to first`, " in advice["p"]
 
     op.apply(declared("paused = true,"))
     until(lambda: not op.rows("sql", "select pid from pipelines where pid"))
@@ -765,4 +765,4 @@ def test_replay_and_reset_say_how_to_process_records_again(op):
     assert "would change" in said and "output again" in said
     assert "state" not in said
     said = reset("p", "first", "--yes")
-    assert "would" not in said and "`tidemark topic delete p.state`" in said
+    assert "would" not in said and "clears its state" in said
