@@ -19,7 +19,7 @@ EACH = 4  # records of a batch
 # Of four batches in a row one stays whole, one moves whole, two are split.
 SCRIPT = """
 return function(key, all, available, record)
-  local n = tonumber(record.value:match("%-(%d+)%-"))
+  local n = tonumber(record.value:match("%-(%d+)%-") or 0)
   local batch = n // 4
   if batch % 4 == 0 then return nil end
   if batch % 4 == 1 then return 1 end
