@@ -368,14 +368,16 @@ def test_a_loss_outlives_its_topic_and_the_next_one_of_that_name(site):
     assert site.losses() == [("q", 0, 3, "retention", 1)]
 
 
-def test_output_that_is_too_old_for_its_target_is_reported(site):
+def test_retention_waits_while_output_is_too_old_for_its_target(site):
     site.declare(hours=2000, pipeline="")
-    time.sleep(1.1)  # a younger segment would also take the new commit marker
     site.put(5, hours=1000)
-    until(lambda: site.problems() == [("lost_work", "old_output")])
-    assert site.losses() == [(PIPELINE, 0, 5, "old_output", 0)]
-    site.accept("out")
-    site.doctor(0)
+    until(lambda: "retention" in str(site.status()["error"]))
+    site.declare(hours=1, pipeline="paused = true")
+    site.await_wait(0)
+    site.declare(more="topics.out.config = { ['retention.ms'] = -1 }",
+                 pipeline="")
+    assert site.values("out", 5) == ["x"] * 5
+    assert site.losses() == []
 
 
 def test_output_that_expires_in_a_copied_folder_is_not_lost(site):

@@ -160,7 +160,7 @@ def test_a_new_mask_covers_open_records(site, bootstrap, raw):
         member.acknowledge(member.take(1))
         site.apply(CONFIG + 'topics.later.serializers = { "mask" }')
         assert values(member.take(1)) == [b"raw"]
-        site.apply(CONFIG + "topics.later.serializers = {}")
+        site.apply(CONFIG + "topics.later.serializers = {}", "--allow-reveal")
         assert values(member.take(1)) == [b"secret fail"]
 
 
