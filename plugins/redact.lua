@@ -148,6 +148,16 @@ local function find_revealed(record, value, masked)
   return find_key(record:json("", { big = "string" }), key)
 end
 
+---@param value string
+---@return string? masked
+---@return string? why not
+local function hide(value)
+  -- It raises an error for a value that has or gets more than 1 MiB.
+  local is_done, masked, why = pcall(rewrite, value, rules)
+  if is_done then return masked, why end
+  return nil, masked
+end
+
 ---@type tidemark.Serializer
 local plugin = {
   api = 1,
@@ -167,7 +177,7 @@ local plugin = {
   },
   on_produce = function(record)
     local value = record.value
-    local masked, why = rewrite(value, rules)
+    local masked, why = hide(value)
     if not masked then return tm.reject("cannot redact the value: " .. why) end
     local path = find_revealed(record, value, masked)
     if path then
@@ -178,7 +188,7 @@ local plugin = {
   end,
   on_fetch = function(record, ctx)
     if has_exceptions and is_exempt(ctx) then return end
-    local value, why = rewrite(record.value, rules)
+    local value, why = hide(record.value)
     if value then return value end
     -- For null with a new mark, the broker sends the mark's text.
     local headers = record:header_list()

@@ -191,8 +191,7 @@ def test_the_readers_of_a_renamed_field_are_named(site, kind):
             "partitioner", *mask, "view", "processor", "router"]
         assert all('"to.city", which version 2' in each for each in warnings)
     warnings = plan(site, READERS.replace("FIELD", "town") + schema("town"))[2]
-    warning, = [each for each in warnings if "to." in each]
-    assert 'by-field decides by "to.town" (option field), but t' in warning
+    assert not [each for each in warnings if "to." in each]
 
 
 def test_a_removed_field_of_a_lookup_is_named(site):

@@ -556,7 +556,7 @@ def test_a_fix_may_not_move_a_masked_field(one, topic, of_letters):
         {{ "once", on_error = "dead_letter" }}, {redact("card")} }} }},
       ["{topic}.dlq"] = {{ serializers = {{ {of_letters} }} }} }}""")
     send(one, topic, one.pay)
-    assert (CARD in one.op.run("dlq", "show", topic)) == (not of_letters)
+    assert CARD not in one.op.run("dlq", "show", topic)
     replay = ["dlq", "replay", topic, "--fix", "fix"]
     assert "the fix" in one.op.run(*replay, code=1)
     one.op.run(*replay, "--option", "note=ok")

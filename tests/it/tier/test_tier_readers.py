@@ -293,7 +293,7 @@ def test_a_standby_copies_history_and_tiers_it(tmp_path, start_broker):
 
     await_offloaded(copy.data, "t", 4)
     copy.mirrored("t", lag=0)
-    copy.run("mirror", "promote", "old", "--yes")
+    copy.run("mirror", "promote", "old", "--yes", "--force")
     copy.send("t", wanted[4])
     await_offloaded(copy.data, "t", 5)
     assert copy.values("t") == wanted[1:]
