@@ -149,6 +149,7 @@ static const struct args_option plugin_rollback_options[] = {
     {"topic", "TOPIC", "only for this topic"},
     {"group", "PATTERN", "only for these groups, as in config.lua"},
     APPLY_ORDER_OPTIONS,
+    {"allow-reveal", NULL, "also give masked data new readers"},
     {"dry-run", NULL, "only show what would change"},
     {"yes", NULL, "do not ask"},
     CLI_DATA,

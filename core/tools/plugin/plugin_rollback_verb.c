@@ -69,9 +69,15 @@ static void rollback_run(struct cli *cli, const struct rollback *rollback)
 {
     planned_print_items(&rollback->plan, args_has(cli->args, "json"));
     fflush(stdout);
-    if (rollback->plan.count > 0 && !args_has(cli->args, "dry-run") &&
-        cli_require_terminal(cli, "") &&
-        cli_agree(cli, "nothing was rolled back", "roll back?")) {
+    if (rollback->plan.count == 0 || args_has(cli->args, "dry-run")) {
+        return;
+    }
+    if (rollback->whole->blocked_reveals > 0) {
+        fprintf(stderr, "nothing was rolled back: masked data would get a new "
+                        "reader; if you want that, add --allow-reveal\n");
+        cli_take_code(cli, ARGS_FAILED);
+    } else if (cli_require_terminal(cli, "") &&
+               cli_agree(cli, "nothing was rolled back", "roll back?")) {
         rollback_send(cli, rollback);
     }
 }

@@ -264,10 +264,12 @@ enum err rollback_plan(struct rollback *rollback, struct why *why)
     if (err || rollback->found == 0) {
         return err ? err : rollback_refuse(rollback, why);
     }
+    stored->look.allow_reveal = args_has(rollback->args, "allow-reveal");
     /* As for a broker: the limits of the cluster are not known here. */
     rollback->whole =
         plan_new(&(struct plan_input){.settings = stored->settings,
                                       .state = &stored->look.state,
+                                      .allow_reveal = stored->look.allow_reveal,
                                       .is_for_broker = true});
     items =
         arena_array(&stored->arena, rollback->whole->count + 1, sizeof(*items));

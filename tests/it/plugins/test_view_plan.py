@@ -314,7 +314,9 @@ def test_a_rollback_keeps_the_definition(site, start_broker):
     site.plugin("mine", "return { api = 1, on_fetch = function(_) end }")
     site.apply(ORDERS + view("serializers = 'mine', select = 'a'"),
                "--allow-reveal")
-    assert "~ view eu" in site.run("plugin", "rollback", "mine", "--yes")
+    rollback = "plugin", "rollback", "mine", "--yes"
+    assert "add --allow-reveal" in site.run(*rollback, code=1)
+    assert "~ view eu" in site.run(*rollback, "--allow-reveal")
     assert site.rows("select generation from plugin_attachments") == [(1,)]
     assert site.rows(STORED) == [("eu", "orders", '["a"]')]
 
