@@ -121,7 +121,9 @@ class Partitioned(Plain):
 
     @property
     def keys(self):
-        if self.case.reader.needs_compaction:  # which needs a place by key
+        # Compaction and tombstones need a place by key.
+        if (self.case.reader.needs_compaction
+                or "tombstone" in self.case.row.values):
             return 'partitioner = "murmur2",'
         return 'partitioner = { "by-field", field = "customer" },'
 
