@@ -131,14 +131,16 @@ def test_the_letters_of_a_deleted_topic_stay_masked(
 
 def test_the_letters_of_queues_are_masked_once(
         site: Serving, topic: str) -> None:
-    site.config(f"""topics = {{ ["{topic}"] = {{ partitions = 1, serializers = {{
-        "pseudonym", {{ "redact", mask = {{ "card" }}, on = "fetch" }} }} }} }}
+    site.config(f"""topics = {{ ["{topic}"] = {{ partitions = 1,
+      serializers = {{ "pseudonym",
+        {{ "redact", mask = {{ "card" }}, on = "fetch" }} }} }} }}
       groups = {{ ["{topic}*"] = {{
         queue = {{ start = "earliest", dead_letter = true }} }} }}""")
     site.run("apply", "--yes")
     site.run("produce", topic, '{"email":"ada@example","card":"topsecret"}')
     site.run("consume", topic, "--queue", topic, "--reject", "--count", 1)
-    until(lambda: any(row["topic"] == topic for row in site.rows("dlq", "list")))
+    until(lambda: any(row["topic"] == topic
+                      for row in site.rows("dlq", "list")))
     for how in (), ("--queue", f"{topic}-of-letters"):
         row, = site.rows("consume", f"{topic}.dlq", "--count", 1, *how)
         assert row["value"] == '{"email":"#11","card":"***"}'
