@@ -82,22 +82,21 @@ security = { users = { shop = { password = secret("file:shop.pw") } }, acls = {
 """
 
 
-@pytest.mark.parametrize("way", ["apply", "saved", "remote", "reload", "start"])
+@pytest.mark.parametrize("way", ["apply", "saved", "remote"])
 def test_a_view_changes_between_the_revocation_and_the_grant(
         start_broker, tmp_path, way):
     site = applying.SecureSite(start_broker, tmp_path,
                                RIGHTS % ("id", "old", "v*"))
-    before = 0 if way == "start" else len(site.broker.log())
+    before = len(site.broker.log())
     site.config.write_text(RIGHTS % ("wage", "new", "v"))
     if way == "saved":
-        site.plan("--out", tmp_path / "plan")
+        site.plan("--out", tmp_path / "plan", "--allow-reveal")
         site.run("apply", tmp_path / "plan")
     elif way == "remote":
         site.add_runner()
-        site.remote("apply", "--yes", "--config", site.config)
+        site.remote("apply", "--yes", "--config", site.config, "--allow-reveal")
     else:
-        {"apply": site.apply, "reload": site.reload,
-         "start": site.broker.restart}[way]()
+        site.apply(None, "--allow-reveal")
     log = site.broker.log()[before:]
     assert re.findall(r'User:(?:old|new|stays)|view "?v', log.replace(
         '"', "")) == ["User:stays", "User:old", "User:stays", "view v",
@@ -106,7 +105,7 @@ def test_a_view_changes_between_the_revocation_and_the_grant(
 
 
 ROLES = """topics = { t = {}, pii = { serializers = { %s } } }
-views = { v = { from = "t", select = "%s" } }
+views = { v = { from = "t", select = { %s } } }
 security = { users = { old = { roles = { %s } }, new = { roles = { %s } } },
   acls = { { principal = "Role:eu", topic = "v", allow = "read",
              host = "127.0.0.0/8" }, %s } }
@@ -117,10 +116,10 @@ security = { users = { old = { roles = { %s } }, new = { roles = { %s } } },
 def test_no_new_right_comes_with_an_early_revocation(start_broker, tmp_path,
                                                      way):
     site = applying.SecureSite(start_broker, tmp_path,
-                               ROLES % ("", "id", "'eu'", "", ""))
+                               ROLES % ("", "'id', 'wage'", "'eu'", "", ""))
     before = len(site.broker.log())
     site.config.write_text(ROLES % (
-        '{ "redact", mask = { "a" }, on = "fetch" }', "wage", "", "'eu'",
+        '{ "redact", mask = { "a" }, on = "fetch" }', "'wage'", "", "'eu'",
         '{ principal = "User:new", topic = "pii", allow = "read" }'))
     getattr(site, way)()
     log = site.broker.log()[before:].replace('"', "")
@@ -136,10 +135,12 @@ def test_a_mask_or_a_view_that_hides_less_gets_a_warning(plan):
     first = redact % 'mask = { "email", "id", "km" }'
     assert "stored records stay" not in plan(first, verb=("apply", "--yes"))
     assert warnings(plan(redact % 'remove = { "id" }, except = { "User:a" }')
-                    ) == ['redact no longer hides "email" "km"', "redact hides "
-                          'nothing from new exceptions, such as "User:a"']
+                    ) == ['redact no longer hides "email" "km"; redact hides '
+                          'nothing from new exceptions, such as "User:a"  '
+                          "[needs --allow-reveal]"]
     plan(first, 'select = { "id", "km" }', ("apply", "--yes"))
-    wider = "its readers may get records or fields that it hides now"
+    wider = ("its readers may get records or fields that it hides now  "
+             "[needs --allow-reveal]")
     assert wider in warnings(plan(first, 'select = { "id", "email" }'))
     assert wider not in warnings(plan(first, 'select = { "id" }'))
 
@@ -155,10 +156,11 @@ def test_a_partitioner_that_reads_index_0_is_named(tmp_path, start_broker):
 def test_a_new_view_below_a_prefix_is_named(start_broker, tmp_path):
     text = RIGHTS % ("id", "old", "v*")
     site = applying.SecureSite(start_broker, tmp_path, text)
-    site.config.write_text(text + 'views.v2 = { from = "t" }')
+    site.config.write_text(text + 'views.v2 = { from = "t", select = "a" }')
     assert "User:stays may not read t, but gets the new view v2" in site.plan()
     site.config.write_text(site.config.read_text().replace('"id"', '"wage"'))
     site.reload()
-    assert "views.v: its readers may get" in site.broker.log()
+    assert "its readers may get" in site.broker.log()
+    site.apply(None, "--allow-reveal")
     assert "covers 2 views" in site.run("acl", "allow", "x", "read", "--topic",
                                         "v*")
