@@ -155,7 +155,7 @@ local function hide(value)
   -- It raises an error for a value that has or gets more than 1 MiB.
   local is_done, masked, why = pcall(rewrite, value, rules)
   if is_done then return masked, why end
-  return nil, masked
+  return nil, masked:match "^bad argument.-%((.*)%)$" or masked
 end
 
 ---@type tidemark.Serializer

@@ -30,7 +30,7 @@ def restore(world):
 
 def promote(world):
     """A planned failover. The standby needs its views and its topics with
-    keep_order before the promotion. It gets the other config afterwards."""
+    a partitioner before the promotion. It gets the other config afterwards."""
     old = world.main
     new = world.start("standby", setting(old.bootstrap))
     world.each(lambda case: until(
@@ -38,11 +38,17 @@ def promote(world):
     new.declare("".join(
         line for case in world.cases
         for line in case.topic.declare().splitlines(keepends=True)
-        if line.startswith("views") or "keep_order" in line))
+        if line.startswith("views") or "partitioner" in line))
 
     def is_promoted():
-        done = new.attempt("mirror", "promote", "old", "--yes")
-        return done.returncode == 0 and done.stdout + done.stderr
+        command = "mirror", "promote", "old", "--yes"
+        done = new.attempt(*command)
+        told = done.stdout + done.stderr
+        reasons = [line for line in done.stderr.splitlines()
+                   if line.startswith("  ")]
+        if done.returncode and reasons and all("mask" in r for r in reasons):
+            done = new.attempt(*command, "--force")  # the rows judge that
+        return done.returncode == 0 and told
 
     said = until(is_promoted, 120, pause=0.5)
     for case in world.cases:

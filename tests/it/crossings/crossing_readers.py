@@ -24,6 +24,8 @@ def parts_of(line):
     if "value_base64" in row:
         value = base64.b64decode(row["value_base64"])
     headers = {one["name"]: one["value"] for one in row["headers"]}
+    if value and value.decode(errors="replace") == headers.get("tidemark.mark"):
+        raise RefusedError(value.decode())
     return row["key"], {
         "value": decode(value), "schema": schema_id(value),
         "timestamp": row["timestamp"], "partition": row["partition"],
