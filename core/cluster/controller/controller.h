@@ -184,6 +184,14 @@ struct str controller_defaults_problem(const struct controller *controller,
 /* Logs the defaults of this broker's config that are not in force. */
 void controller_defaults_warn(const struct controller *controller);
 
+/* Notes a change of this broker's config that it has refused, unless an earlier
+ * one still stands. name: of the resource; null: security. Control loop. */
+void controller_note_refusal(struct controller *controller, struct str name,
+                             struct str text);
+void controller_forget_refusal(struct controller *controller);
+/* Null: there is none, or its resource has changed since. */
+struct str controller_find_refusal(const struct controller *controller);
+
 /* A change of the metadata. Caller's memory, in use until done;
  * controller_change_end() then gives back what the result holds. */
 struct controller_change {

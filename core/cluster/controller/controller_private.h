@@ -68,8 +68,16 @@ struct controller_news {
     int64_t waiting_ms;              /* then it says why the start waits */
 };
 
+struct controller_refusal {
+    struct why why; /* empty: there is none */
+    bool is_of_security;
+    char name[TOPIC_NAME_BYTES_MAX + 1];
+    uint64_t version; /* of the resource, at that time */
+};
+
 struct controller {
     struct controller_options options;
+    struct controller_refusal refusal;
     struct env *env;
     char *meta_path;
     char *quorum_folder;

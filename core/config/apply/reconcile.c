@@ -11,6 +11,7 @@
  * or is selected anew against that broker's change. */
 #include "config/apply/reconcile_private.h"
 
+#include "base/escape.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "config/apply/step_of_item.h"
@@ -255,6 +256,42 @@ static void reconcile_note_unapplied(struct reconcile *reconcile,
     }
 }
 
+/* Whether a guard keeps the broker from a change that it would make otherwise.
+ */
+static bool reconcile_is_refused(const struct reconcile *reconcile,
+                                 const struct plan_item *item)
+{
+    struct plan_item allowed = *item;
+
+    if (item->kind == PLAN_ERROR) {
+        return item->resource != RESOURCE_TOPIC ||
+               str_eq(str_of(item->part), STR_LIT("partitioner")) ||
+               str_eq(str_of(item->part), STR_LIT("dead_letter"));
+    }
+    allowed.needs = NULL;
+    return reconcile_judge(reconcile, &allowed) == RECONCILE_RUN;
+}
+
+/* Each round notes a refusal again, because its own steps may have ended it. */
+static void reconcile_report(struct reconcile *reconcile,
+                             const struct plan_item *item, size_t *warnings)
+{
+    struct str reason = item->kind == PLAN_ERROR ? item->why : item->reveals;
+
+    if (!reconcile->has_warned) {
+        reconcile_log_difference(item, warnings);
+    }
+    if (reconcile_is_refused(reconcile, item)) {
+        controller_note_refusal(
+            reconcile->options.controller, item->name,
+            arena_printf(&reconcile->round, "%s %.*s: %s",
+                         resource_noun(item->resource), STR_ARG(item->name),
+                         reason.len > 0
+                             ? escape_text(&reconcile->round, reason).ptr
+                             : "it would delete records"));
+    }
+}
+
 /* Makes the steps of the earliest phase that has selected items. The first call
  * also warns about the items that are not selected. */
 static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
@@ -271,8 +308,8 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
         const struct plan_item *item = &plan->items[i];
         enum reconcile_action action = reconcile_judge(reconcile, item);
 
-        if (action == RECONCILE_WARN && !reconcile->has_warned) {
-            reconcile_log_difference(item, &warnings);
+        if (action == RECONCILE_WARN) {
+            reconcile_report(reconcile, item, &warnings);
         }
         if (action == RECONCILE_RUN && !reconcile->has_warned) {
             reconcile_log_warnings(item);
@@ -666,6 +703,9 @@ void reconcile_start(const struct reconcile_options *options)
     int level = (int)controller_state(options->controller)->schema_version;
 
     reconcile->options = *options;
+    if (options->occasion == RECONCILE_RELOAD) {
+        controller_forget_refusal(options->controller);
+    }
     if (options->occasion != RECONCILE_AUTO_CREATE) {
         reconcile_append_alerts(&reconcile->options);
         reconcile_watch_exposure(&reconcile->options);

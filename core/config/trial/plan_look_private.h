@@ -153,10 +153,9 @@ void plan_loss_sum(struct plan_loss *all, struct arena *arena);
  */
 void plan_tier_check(const struct plan_look *look, struct plan_item *item,
                      struct arena *arena);
-/* Warns if the item switches tiering on, or if its trial lacks records because
- * only the store has them. used: NULL if the item has no trial. */
-void plan_tier_warn(const struct config_changes *changes,
-                    const struct look_topic *used, struct plan_item *item,
+/* Warns if the item's trial lacks records because only the store has them.
+ * used: NULL if the item has no trial. */
+void plan_tier_warn(const struct look_topic *used, struct plan_item *item,
                     struct arena *arena);
 /* The bytes of the objects that no disk has. */
 int64_t plan_tier_bytes(const struct topic_partition *p);
@@ -297,11 +296,6 @@ bool plan_stored_load(const struct plan_look *look,
                       const struct attachment *stored,
                       const struct topic *topic, struct arena *arena,
                       struct settings_plugin *out);
-/* Calls dataflow_note_keys() for each pipeline, before and after the plan. */
-struct dataflow;
-void plan_stored_note_keys(const struct plan_look *look,
-                           const struct plan *plan, struct dataflow *before,
-                           struct dataflow *after);
 
 /* plan_trial.c: sets item->topic.trials of the serializers of used->topic. So
  * many items share the limits of reading. */

@@ -32,23 +32,11 @@ void plan_tier_check(const struct plan_look *look, struct plan_item *item,
     }
 }
 
-void plan_tier_warn(const struct config_changes *changes,
-                    const struct look_topic *used, struct plan_item *item,
+void plan_tier_warn(const struct look_topic *used, struct plan_item *item,
                     struct arena *arena)
 {
-    const struct topic *topic =
-        item->kind == PLAN_CONFIGS && item->resource == RESOURCE_TOPIC
-            ? topics_find(changes->topics, item->name)
-            : NULL;
     int64_t skipped = 0;
 
-    if (topic != NULL && !topic->settings.is_tiered &&
-        config_changes_apply(changes, item->name).is_tiered) {
-        plan_warn(arena, item,
-                  STR_LIT("the next backup drops the records that are uploaded "
-                          "by then, so the store becomes their only copy once "
-                          "they leave the disks: protect the store itself"));
-    }
     for (int32_t i = 0; used != NULL && i < used->topic->partitions_count;
          i++) {
         skipped += used->partitions[i].local_start - used->partitions[i].start;

@@ -610,7 +610,7 @@ static void usage_try(struct usage *usage, struct plan_item *items,
             struct look_inputs inputs = usage_add_inputs(usage, item);
 
             for (int32_t j = 0; j < usage_count_sources(item); j++) {
-                plan_tier_warn(&usage->changes, inputs.sources[j], item, arena);
+                plan_tier_warn(inputs.sources[j], item, arena);
             }
             inputs.after = &after;
             plan_processor_try(usage->look, &caller, &inputs, usage->trials,
@@ -706,8 +706,7 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
                      items[i].kind == PLAN_PARTITIONS ||
                      items[i].kind == PLAN_PLUGIN;
 
-        plan_tier_warn(&usage.changes,
-                       reads ? map_find(&usage.topics, topic) : NULL, &items[i],
+        plan_tier_warn(reads ? map_find(&usage.topics, topic) : NULL, &items[i],
                        arena);
         plan_zeros_look(look, &items[i], arena);
         plan_fields_check_wrappers(look, &items[i], arena);

@@ -79,6 +79,7 @@ enum problem_kind {
     PROBLEM_METRICS,     /* /metrics leaves out groups or topics */
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
+    PROBLEM_CONFIG,      /* it has refused a change in its config */
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
     PROBLEM_GROWTH,      /* the cluster waits for a new broker */
     PROBLEM_LOGIN,       /* no listener has a login; no keys for tokens */
@@ -168,6 +169,7 @@ void problems_find_wrong_clock(struct problems *problems);
 void problems_find_moved_brokers(struct problems *problems);
 void problems_find_missing_brokers(struct problems *problems);
 void problems_find_other_defaults(struct problems *problems);
+void problems_find_refused_config(struct problems *problems);
 void problems_find_listeners(struct problems *problems);
 void problems_find_missing_login(struct problems *problems);
 void problems_find_alerts(struct problems *problems);

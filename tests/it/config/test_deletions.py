@@ -6,7 +6,7 @@ import pytest
 
 import calls
 import clients
-from applying import DAY_MS, Site, configs, send
+from applying import DAY_MS, MASK, Site, configs, send
 from commands import command
 from waiting import until
 from wire import Connection
@@ -38,6 +38,13 @@ def hang_up(site):
     before = site.broker.log().count(" again: ")
     os.kill(int(site.broker.pid()), signal.SIGHUP)
     until(lambda: site.broker.log().count(" again: ") > before)
+
+
+def refusals(site):
+    out = command("cluster", "status", "--json", "--data",
+                  site.broker.dir()).stdout
+    return "".join(line for line in out.splitlines()
+                   if '"problem":"config"' in line)
 
 
 def first_offset(site, topic):
@@ -98,12 +105,25 @@ def test_a_broker_takes_new_serializers_but_keeps_the_letters(site, read_again):
     send(site, "t.dlq", 10, count=5)
     site.declare(LETTERS % (", 'flip'", "1d") + FOR_EVER)
     read_again(site)
-    assert "could delete dead letters" in site.broker.log()
+    assert "could delete dead letters" in refusals(site)
     assert_keeps(site, "t.dlq", 5)
     out = site.apply(code=1)[0]
     assert "5 records of t.dlq" in out and "flip" in site.run("export")[0]
     site.apply("--allow-delete")
     until(lambda: first_offset(site, "t.dlq") == 5)
+    assert refusals(site) == ""
+
+
+def test_a_refusal_is_a_problem_until_the_file_is_corrected(site):
+    masked = "{ t = { serializers = { %s } } }" + FOR_EVER
+    site.declare(masked % MASK)
+    site.apply()
+    site.declare(masked % "")
+    hang_up(site)
+    assert "topic t: redact" in refusals(site)
+    site.declare(masked % MASK)
+    hang_up(site)
+    assert refusals(site) == ""
 
 
 def test_a_protected_topic_loses_no_record_to_any_client(site):
