@@ -702,8 +702,7 @@ static void committed_check_user(struct committed_commit *commit)
         struct committed_topic *named = &commit->topics[i];
 
         if (named->denied == ERR_NONE) {
-            named->denied = view_user_check(
-                coordinator, commit->ask.group_id,
+            named->denied = view_user_check(coordinator->options.controller, &coordinator->second_users, commit->ask.group_id,
                 committed_find_topic(committed_state(coordinator), named),
                 commit->by.principal);
             has_refused |= named->denied != ERR_NONE;
@@ -829,7 +828,7 @@ static void committed_fetch_named(struct committed_fetch *fetch,
                                         : committed_find_topic(state, named);
 
         if (topic != NULL && !str_is_null(group->reader)) {
-            named->denied = view_user_check(fetch->ask.coordinator, group->group_id, topic, group->reader);
+            named->denied = view_user_check(fetch->ask.coordinator->options.controller, &fetch->ask.coordinator->second_users, group->group_id, topic, group->reader);
             topic = named->denied != ERR_NONE ? NULL : topic;
         }
         for (int32_t j = 0; j < named->partitions_count; j++) {

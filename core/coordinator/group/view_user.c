@@ -2,15 +2,14 @@
 #include "coordinator/group/view_user.h"
 
 #include "base/escape.h"
-#include "coordinator/group/coordinator_private.h"
 #include "plugin/view/view_read.h"
 #include "plugin/view/view_skips.h"
 
-enum err view_user_check(struct coordinator *coordinator, struct str group_id,
-                         const struct topic *topic, struct str principal)
+enum err view_user_check(struct controller *controller, struct trace_gate *gate,
+                         struct str group_id, const struct topic *topic,
+                         struct str principal)
 {
-    const struct state *state =
-        controller_state(coordinator->options.controller);
+    const struct state *state = controller_state(controller);
     const struct topic_view *rules =
         topic != NULL && topic_is_view(topic) ? view_read_topic(topic) : NULL;
     uint64_t reader =
@@ -22,7 +21,7 @@ enum err view_user_check(struct coordinator *coordinator, struct str group_id,
     if (reader == 0 || reader == view_skips_reader(principal)) {
         return ERR_NONE;
     }
-    trace_gated(&coordinator->second_users, env_now_ms(coordinator->env), 1,
+    trace_gated(gate, env_now_ms(loop_env(controller_loop(controller))), 1,
                 "%s may not read the view \"%s\" in group \"%s\": another user "
                 "has committed there, and may see other records; give each "
                 "user its own group",

@@ -5,13 +5,13 @@
 #ifndef COORD_VIEW_USER_H
 #define COORD_VIEW_USER_H
 
-#include "coordinator/group/coordinator.h"
-#include "metadata/model/topic_core.h"
+#include "base/trace.h"
+#include "cluster/controller/controller.h"
 
-/* Logs a refusal with its remedy. topic: any; may be NULL.
+/* Logs a refusal with its remedy, through the gate. topic: any; may be NULL.
  * Errors: ERR_TOPIC_AUTHORIZATION_FAILED. */
-MUST_USE enum err view_user_check(struct coordinator *coordinator,
-                                  struct str group_id,
+MUST_USE enum err view_user_check(struct controller *controller,
+                                  struct trace_gate *gate, struct str group_id,
                                   const struct topic *topic,
                                   struct str principal);
 
