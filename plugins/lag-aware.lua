@@ -7,7 +7,7 @@
 local joined = require "lib.joined"
 local options
 
----@param p tidemark.PartitionInfo|{ joined: integer? }
+---@param p joined.Partition
 ---@return number
 local function work(p)
   return options.base * (p.joined or 1) + (p.lag or 0)

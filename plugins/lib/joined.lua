@@ -29,11 +29,15 @@ local function find_joins(group, topics)
   return joins
 end
 
--- The first topic gets the lag and the rate of all. `joined` counts them.
+---@class joined.Partition: tidemark.PartitionInfo
+---@field joined integer? # the number of topics that it stands for
+
+-- The first topic gets the lag and the rate of all.
 ---@param names string[]
 ---@param topics tidemark.Topics
 local function add_to_first(names, topics)
   for i, first in ipairs(topics[names[1]].partitions) do
+    ---@cast first joined.Partition
     for k = 2, #names do
       local other = topics[names[k]].partitions[i]
       first.lag = (first.lag or 0) + (other.lag or 0)

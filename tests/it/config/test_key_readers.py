@@ -93,8 +93,8 @@ def test_the_plan_counts_split_keys_and_their_deletions(site):
     assert f"the deletions of {apart} keys would lie apart from their" in told
     row = json.loads(site.run("plan", "--json", code=2).splitlines()[0])
     assert (row["keys_split"], row["deletions_apart"]) == (apart, apart)
-    assert "the partitioner would reject 40 of the last 190 records" in warnings(
-        site, topic(f"partitioner = {BY_CUSTOMER}"))
+    assert ("the partitioner would reject 40 of the last 190 records"
+            in warnings(site, topic(f"partitioner = {BY_CUSTOMER}")))
     assert warnings(site, topic("partitioner = 'murmur2'")) == []
 
 

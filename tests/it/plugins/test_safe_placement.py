@@ -21,9 +21,13 @@ def site(tmp_path: Path, start_broker: Callable) -> Served:
     return Served(tmp_path, start_broker)
 
 
+def declare_topic(site: Served, partitioner: str, partitions: int = 8) -> None:
+    site.config(f"topics = {{ t = {{ partitions = {partitions}, "
+                f"partitioner = {partitioner} }} }}\n")
+
+
 def start(site: Served, partitioner: str, partitions: int = 8) -> None:
-    site.config(f"topics = {{}} topics.t = {{ partitions = {partitions}, "
-                f"partitioner = {partitioner} }}\n")
+    declare_topic(site, partitioner, partitions)
     site.start()
 
 
@@ -65,7 +69,7 @@ def test_a_failure_is_a_rejection(site: Served) -> None:
 def test_only_an_apply_replaces_the_former_default(site: Served) -> None:
     """To a broker, a removed `keep` looks like the file of version 0.11."""
     start(site, '{ "by-field", field = "customer", on_error = "keep" }')
-    site.config(f"topics = {{}} topics.t = {{ partitions = 8, partitioner = {BY_CUSTOMER} }}")
+    declare_topic(site, BY_CUSTOMER)
     site.broker.restart()
     site.hang_up("again")
     assert send(site, UNREADABLE) == 0
@@ -108,7 +112,8 @@ def test_other_tenants_stay_out_of_pinned_partitions(site: Served) -> None:
     assert homes(site) == {3}
 
 
-@pytest.mark.parametrize("partitions,failed,used", ((4, 0, {3}), (3, 100, set())))
+@pytest.mark.parametrize("partitions,failed,used",
+                         ((4, 0, {3}), (3, 100, set())))
 def test_other_regions_stay_out_of_listed_partitions(
         site: Served, partitions: int, failed: int, used: set[int]) -> None:
     start(site, '{ "by-region", regions = { eu = { 0, 1 }, us = { 2 } } }',
@@ -154,7 +159,8 @@ def test_an_assignor_keeps_the_partitions_of_a_join_together(
 @pytest.mark.parametrize("path", ("email", "user.emial"))
 @pytest.mark.parametrize("place", (
     "topics.t.serializers = { %s }",
-    'views = { v = { from = "t", serializers = { %s } } }'), ids=("topic", "view"))
+    'views = { v = { from = "t", serializers = { %s } } }'),
+    ids=("topic", "view"))
 def test_a_mask_that_misses_its_field_is_refused(
         site: Served, place: str, path: str) -> None:
     def declare(paths: str) -> None:
