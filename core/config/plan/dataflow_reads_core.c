@@ -68,7 +68,7 @@ static struct reads_paths reads_list(const struct dataflow_reads *reads,
         while (jsonscan_next(&scan, NULL, &value)) {
             reads_add(&all, option->name, value, arena);
         }
-        if (all.count - first == sources_count) {
+        if (all.count > first && all.count - first == sources_count) {
             all.items[first] = all.items[first + source];
             all.count = first + 1;
         }

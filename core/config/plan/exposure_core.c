@@ -295,14 +295,14 @@ struct grants {
     const struct auth *before;
     const struct policy_plan *policy;
     bool *is_revealing;
-    struct plan_warnings found;
+    struct plan_warnings *found;
     struct arena *arena; /* of these */
 };
 
 static void grants_report(struct grants *g, struct str text)
 {
-    if (!str_is_null(text) && g->found.count < EXPOSURE_TEXTS_MAX) {
-        *ARRAY_PUSH_LEAN(g->arena, g->found.texts, g->found.count) =
+    if (!str_is_null(text) && g->found->count < EXPOSURE_TEXTS_MAX) {
+        *ARRAY_PUSH_LEAN(g->arena, g->found->texts, g->found->count) =
             arena_str(g->arena, text);
     }
 }
@@ -420,10 +420,12 @@ struct plan_warnings exposure_of_policy(const struct dataflow *flow,
 {
     struct policy_loss rights = policy_loss_open(auth, policy);
     struct arena scratch = {0};
+    struct plan_warnings found = {0};
     struct grants g = {.survey = survey_of(rights.after, &scratch),
                        .before = auth,
                        .policy = policy,
                        .is_revealing = is_revealing,
+                       .found = &found,
                        .arena = arena};
 
     if (is_revealing == NULL) {
@@ -438,5 +440,5 @@ struct plan_warnings exposure_of_policy(const struct dataflow *flow,
     }
     policy_loss_close(&rights);
     arena_reset(&scratch);
-    return g.found;
+    return found;
 }
