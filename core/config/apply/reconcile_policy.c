@@ -33,6 +33,7 @@ struct reconcile_policy {
     const struct map *changed;
 
     const struct auth *auth; /* of this round, as are the following */
+    struct why reveals;      /* why it leaves out an item; empty: it does not */
     struct seal_key seal;
     struct arena arena;
     struct work work;
@@ -43,6 +44,11 @@ static void policy_round(struct reconcile_policy *own);
 
 static void policy_end(struct reconcile_policy *own)
 {
+    /* The note lasts until the next change, so it follows those of this run. */
+    if (own->changed == NULL && own->reveals.text[0] != '\0') {
+        controller_note_refusal(own->options.controller, STR_NULL,
+                                str_of(own->reveals.text));
+    }
     own->result.auth_version = own->options.auth_version;
     own->options.done(own->options.arg, &own->result);
     plan_unapplied_clear(&own->unapplied);
@@ -148,6 +154,11 @@ static struct policy_plan policy_drop_reveals(struct reconcile_policy *own,
          own->conflicts == 0 && own->changed == NULL && i < found.count; i++) {
         trace(TRACE_WARN, "%s; that needs `tidemark apply --allow-reveal`",
               escape_text(&own->arena, found.texts[i]).ptr);
+    }
+    own->reveals.text[0] = '\0';
+    if (found.count > 0) {
+        (void)why_set(&own->reveals, ERR_INVALID, "security: %s",
+                      escape_text(&own->arena, found.texts[0]).ptr);
     }
     return policy_order_slice(&selected, 0, count);
 }

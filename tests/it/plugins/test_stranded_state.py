@@ -211,7 +211,8 @@ def test_a_window_opens_again_after_a_reset(op):
 
 PREVIEW = """local function it(t) return %s and { state = "absent" } or t end
 topics = { unique = it {}, orders = it { serializers = {
-  { "json-schema", schema = { type = "number" }, on_error = "dead_letter" } } } }
+  { "json-schema", schema = { type = "number" }, on_error = "dead_letter" }
+} } }
 pipelines = { p = it { from = "orders", to = "unique",
                        processor = { "dedup", within = "1h" } } }
 """

@@ -93,8 +93,8 @@ CHANGES = {
     "an exception": (MASKED, "topics.orders = masked 'User:ana'", "orders"),
     "an exempt role": (MASKED, "security.users = { ana = { roles = "
                        "{ 'staff', 'pay' } } }", "orders"),
-    "a wider view": (VIEW % "select = 'id'", "views.v.select = { 'id', 'card' }",
-                     "v"),
+    "a wider view":
+        (VIEW % "select = 'id'", "views.v.select = { 'id', 'card' }", "v"),
     "a view by a prefix": ("topics.orders = {} allow 'bi.*'\n",
                            "views['bi.all'] = { from = 'orders' }", "bi.all"),
     "an ACL": (STATE, "allow 'p*'", "p.state"),
@@ -216,6 +216,7 @@ def test_a_reload_grants_the_harmless_rights(shop):
                  "allow('orders', 'User:bob')").reload()
     assert shop.acls() == ["User:ana read out", "User:ana read v",
                            "User:bob read orders"]
+    assert "User:ana could read" in words(shop.run("cluster", "status"))
 
 
 def test_a_first_start_needs_no_flag(start_broker, tmp_path):
