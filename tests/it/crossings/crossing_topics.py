@@ -128,7 +128,7 @@ class Partitioned(Plain):
         return 'partitioner = { "by-field", field = "customer" },'
 
     def show(self, parts):
-        if parts["value"]:
+        if "by-field" in self.keys:
             parts["partition"] = CUSTOMERS.index(parts["value"]["customer"])
 
 
