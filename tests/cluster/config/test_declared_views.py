@@ -1,4 +1,6 @@
 """Views of config.lua on three brokers."""
+import json
+
 import pytest
 
 from cluster import until
@@ -9,29 +11,32 @@ STORED = ("select name, view_definition ->> 'select' from topics "
           "where view_of not null order by 1")
 
 
-def config(path):
+def config(paths):
+    """paths: one letter for each. Fewer of them need no --allow-reveal."""
+    listed = ", ".join(f"'{path}'" for path in paths)
     return ("topics = { orders = { partitions = 3 } }\n"
-            f"views = {{ eu = {{ from = 'orders', select = '{path}',\n"
+            f"views = {{ eu = {{ from = 'orders', select = {{ {listed} }},\n"
             "  serializers = { { 'redact', mask = { 'e' }, on = 'fetch' } } }\n"
             "}\n")
 
 
-def all_have(cluster, path):
+def all_have(cluster, paths):
+    listed = json.dumps(list(paths), separators=",:")
     until("the view", lambda: all(
-        cluster[i].sql(STORED) == [("eu", f'["{path}"]')] for i in (1, 2, 3)))
+        cluster[i].sql(STORED) == [("eu", listed)] for i in (1, 2, 3)))
 
 
 def test_an_old_file_does_not_undo_a_change(new_cluster, tmp_path):
-    cluster = new_cluster(config=config("a"))
+    cluster = new_cluster(config=config("abc"))
     cluster.start()
-    all_have(cluster, "a")
+    all_have(cluster, "abc")
     assert " error " not in cluster.told()
-    apply(tmp_path, cluster[2].data, config("b"))
+    apply(tmp_path, cluster[2].data, config("bc"))
     cluster[3].stop()
     cluster.start()
-    cluster[3].wait_says('view eu: select ["b"] -> ["a"] (not applied)')
+    cluster[3].wait_says('select ["b","c"] -> ["a","b","c"] (not applied)')
     reload(cluster[1])
-    all_have(cluster, "b")
+    all_have(cluster, "bc")
     cluster.configure(config("c"))
     reload(cluster[3])
     all_have(cluster, "c")

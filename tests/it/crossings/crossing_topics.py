@@ -130,6 +130,8 @@ class Partitioned(Plain):
     def show(self, parts):
         if "by-field" in self.keys:
             parts["partition"] = CUSTOMERS.index(parts["value"]["customer"])
+        else:
+            del parts["partition"]
 
 
 class Grown(Partitioned):

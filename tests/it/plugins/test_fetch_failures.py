@@ -186,8 +186,10 @@ def test_a_failing_pipeline_quotes_no_masked_data(site: Site) -> None:
       t = { partitions = 1, serializers = { { "redact", mask = { "email" },
         on = "fetch", except = { "User:tidemark.pipeline.p",
                                  "User:tidemark.pipeline.q" } } } } }
-      pipelines = { p = { from = "t", to = "out", processor = "bad" },
-                    q = { from = "t", to = "strict", processor = "copy" } }""",
+      pipelines = {
+        p = { from = "t", to = "out", open = "out", processor = "bad" },
+        q = { from = "t", to = "strict", open = "strict", processor = "copy" }
+      }""",
                bad="""return { api = 1, on_record = function(r)
                  error("bad " .. r:json("email")) end }""",
                copy="""return { api = 1, on_record = function(r)
