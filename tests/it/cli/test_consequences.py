@@ -16,11 +16,11 @@ pytestmark = pytest.mark.ours
 LOST = "this would delete 100 records"
 UNREAD = "not read by the groups viewer (90), billing (70)"
 MOVED = "% of the last 100 records with a key would go to another partition"
-BYPASS = "may read the view t.long and also its source t"
+BYPASS = "could read the data that t.long hides in t"
 CONFIG = """topics = { t = { %s }, alone = { partitioner = { "at", n = %d },
                                             partitions = 2 },
   compacted = { config = { ["cleanup.policy"] = "compact" } } }
-views = { ["t.long"] = { from = "t" } }
+views = { ["t.long"] = { from = "t", where = { key = "k1" } } }
 """
 AT = """local n
 return { api = 1, kind = "partitioner", options = { n = { type = "integer" } },
@@ -176,9 +176,11 @@ def test_a_dry_run_fails_where_the_change_would(site):
 
 
 def test_only_new_readers_of_a_source_are_named(site):
-    assert BYPASS in site.add_user("first", "--read", "t*")
-    assert f"warning: User:second {BYPASS}" in site.run(
-        "acl", "allow", "second", "read", "--topic", "t*")
+    assert BYPASS in site.add_user("first", "--read", "t*", "--allow-reveal")
+    allow = "acl", "allow", "second", "read", "--topic", "t*"
+    assert f"warning: User:second {BYPASS}" in site.run(*allow, code=1)
+    assert "second" not in site.run("acl", "list")
+    site.run(*allow, "--allow-reveal")
     assert "warning" not in site.run("acl", "remove", "second")
     assert "warning" not in site.run("user", "delete", "first")
 
