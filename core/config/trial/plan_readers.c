@@ -20,6 +20,8 @@ struct readers {
     const struct state *state;
     const struct registry *after; /* the apply */
     struct subject_item *item;
+    struct plan *plan;
+    bool allow_reveal;
     struct str topic;
     enum script_input input;
     struct map sources; /* the names of the topic and its views */
@@ -94,9 +96,14 @@ static void readers_check(struct readers *r, struct str reader,
             arena_printf(
                 r->arena, "%s %s%s which version %d does not have: %s",
                 reader.ptr, is_mask ? "hides" : "reads", lost, r->item->version,
-                is_mask ? "if the field has a new name, hide both names"
+                is_mask ? "if the field has a new name, hide both names, or "
+                          "else give --allow-reveal"
                         : "keep the field, or change this reader in the same "
                           "apply");
+    }
+    if (balance > 0 && is_mask && !r->allow_reveal) {
+        r->plan->blocked++;
+        r->plan->blocked_reveals++;
     }
 }
 
@@ -308,6 +315,8 @@ void plan_look_at_readers(const struct plan_look *look, struct plan *plan)
                             .state = &look->state,
                             .after = look->registry,
                             .item = item,
+                            .plan = plan,
+                            .allow_reveal = look->allow_reveal,
                             .arena = &plan->arena};
 
         if (item->before == NULL || item->after == NULL || dash == NULL ||

@@ -312,7 +312,7 @@ static void worker_clear_state(struct worker *worker, const char *cause)
 /* The state must not have counted a record that the worker will read. */
 static enum err worker_match_state(struct worker *worker)
 {
-    struct checkpoint_topic all[PIPELINE_SOURCES_MAX];
+    struct checkpoint_topic all[PIPELINE_SOURCES_MAX] = {0};
     bool is_rewound = false;
     bool is_at_start = true;
     enum err err = ERR_NONE;
