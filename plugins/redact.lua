@@ -155,7 +155,8 @@ local function hide(value)
   -- It raises an error for a value that has or gets more than 1 MiB.
   local is_done, masked, why = pcall(rewrite, value, rules)
   if is_done then return masked, why end
-  return nil, masked:match "^bad argument.-%((.*)%)$" or masked
+  why = tostring(masked)
+  return nil, why:match "^bad argument.-%((.*)%)$" or why
 end
 
 ---@type tidemark.Serializer
@@ -176,7 +177,7 @@ local plugin = {
       doc = "Users and roles that read the fields, such as Role:support" },
   },
   on_produce = function(record)
-    local value = record.value
+    local value = record.value --[[@as string]]
     local masked, why = hide(value)
     if not masked then return tm.reject("cannot redact the value: " .. why) end
     local path = find_revealed(record, value, masked)
@@ -188,7 +189,7 @@ local plugin = {
   end,
   on_fetch = function(record, ctx)
     if has_exceptions and is_exempt(ctx) then return end
-    local value, why = hide(record.value)
+    local value, why = hide(record.value --[[@as string]])
     if value then return value end
     -- For null with a new mark, the broker sends the mark's text.
     local headers = record:header_list()
