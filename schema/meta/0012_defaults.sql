@@ -3,8 +3,8 @@
 -- When a queue was first declared, if its entry has changed since.
 alter table plugin_attachments add column declared_at integer;
 
--- Has its row from an upgrade of a cluster with queues or pipelines until the
--- next `tidemark apply`.
+-- Has its row from an upgrade of a cluster with serializers, queues or
+-- pipelines until the next `tidemark apply`.
 create table awaited_apply (
     one integer primary key check (one = 1)
 );

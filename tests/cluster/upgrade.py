@@ -930,6 +930,8 @@ UNSAFE = """topics = {
   fields = { partitions = 4, partitioner = { "by-field", field = "id" } },
   people = { serializers = { { "redact", mask = { "email" }, on = "fetch",
     except = { "User:tidemark.pipeline.copy" } } } },
+  frozen = { serializers = { inline [[ return { api = 1,
+    on_produce = function() return tm.reject("it is retired") end } ]] } },
   plain = {}, out = {} }
 views = { some = { from = "plain", select = { "id" } } }
 pipelines = { copy = { from = "people", to = "out" } }
@@ -961,7 +963,8 @@ def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
     one.wait_says(" again: ")
     assert one.sql(stored) == before
     cluster.produce("picky", [b"kept"])
-    cluster.produce("fields", [None], key=b"tombstone")
+    for topic in "fields", "frozen":
+        cluster.produce(topic, [None], key=b"tombstone")
     cluster.produce("plain", [b"not JSON", b'{"id":1}'])
     cluster.produce("people", [b'{"email":"a"}'])
     assert values(cluster, "picky") == [b"kept"]
@@ -979,6 +982,9 @@ def test_the_old_file_keeps_its_meaning_until_an_apply(new_cluster, count):
     assert "From the next apply on" not in one.cli("plan").stdout
     assert "it always fails" in one.cli(
         "produce", "picky", "x", *data, status=1).stderr
+    assert "it is retired" in one.cli(
+        "produce", "frozen", "--records", *data, status=1,
+        data='{"key":"k","value":null}').stderr
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

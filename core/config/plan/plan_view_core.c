@@ -3,6 +3,7 @@
  * A view changes as a whole, so one item has its definition and its
  * serializers. A view and the serializers of its source change in two steps.
  * Their order decides what readers see in between, or if the second fails. */
+#include "config/plan/plan_failures_core.h"
 #include "config/plan/plan_private.h"
 
 #include "cluster/controller/view_set_core.h"

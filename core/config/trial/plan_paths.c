@@ -211,8 +211,9 @@ static void paths_find_in_schema(struct look_paths *paths,
                            str_eq(str_of(path.owner), at->plugin);
 
             path.is_unknown = is_same ? names.is_unknown : path.is_unknown;
-            /* The schema gives the path other names, as in a oneof. */
-            if (is_same && path.mask != NULL && names.count > 1) {
+            /* The path has other names, as in a oneof or a Struct. */
+            if (is_same && path.mask != NULL &&
+                (names.count > 1 || names.has_struct)) {
                 path.mask->is_at_any_depth = true;
             }
             if (!is_same || !names.is_field) {

@@ -82,7 +82,7 @@ struct state {
     struct sorted_list losses;      /* see losses_core.h */
     struct sorted_list loss_checks; /* see state_losses_core.c */
     /* From the upgrade to level 12 until the next `tidemark apply`, retention
-     * waits for no reader, and no new rule stops a queue. */
+     * waits for no reader, and no new rule stops a queue or a tombstone. */
     bool awaits_apply;
     struct groups groups;
     struct corrections corrections;

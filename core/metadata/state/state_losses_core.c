@@ -205,8 +205,9 @@ enum err state_accept_losses(struct state_step *step,
 void state_await_apply(struct state_step *step)
 {
     struct state *state = step->state;
+    size_t at = 0;
 
-    if (pipelines_count(state->topics.pipelines) > 0 ||
+    if (topics_next_lineup(&state->topics, &at) != NULL ||
         readers_list(state, &state->arena).count > 0) {
         state->awaits_apply = true;
         rows_add(step->rows, ROW_AWAITED_APPLY_PUT);

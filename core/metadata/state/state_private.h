@@ -159,7 +159,7 @@ enum err state_reopen_jobs(struct state_step *step,
 /* state_losses_core.c */
 enum err state_note_losses(struct state_step *step,
                            const struct command_note_losses *c);
-/* Sets state->awaits_apply, if the cluster has a queue or a pipeline. */
+/* Sets state->awaits_apply, if the cluster has a lineup or a queue. */
 void state_await_apply(struct state_step *step);
 enum err state_note_apply(struct state_step *step,
                           const struct command_note_apply *c);

@@ -125,6 +125,7 @@ struct chain_input {
     size_t record_bytes_max; /* a hook cannot grow a record beyond this */
     size_t bytes_max;        /* of all records that one hook rewrites */
     bool wants_plain_values; /* see struct chain_result */
+    bool spares_tombstones;  /* no hook is probed with them */
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
     /* Without may_pause or may_cut, the rest of a very slow batch fails. */
     bool may_pause; /* see chain_resume() */

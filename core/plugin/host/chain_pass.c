@@ -184,8 +184,9 @@ static void chain_pass_take_turn(struct chain_pass *pass)
     pass->takes_null_values =
         !chain_pass_is_codec(pass) &&
         plugin_program_manifest(plugin->program)->takes_null_values;
-    pass->probes_tombstones =
-        !chain_pass_is_codec(pass) && !pass->takes_null_values;
+    pass->probes_tombstones = !chain_pass_is_codec(pass) &&
+                              !pass->takes_null_values &&
+                              !input->spares_tombstones;
     pass->turn_ns =
         loop.takes_turns
             ? plugin_allowance(plugin, input->header->record_count, loop.bytes)

@@ -5,7 +5,10 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 
-enum { JOB_CHECKSUM_LEVEL = 12 }; /* from it on, all receipts have one */
+enum {
+    JOB_CHECKSUM_LEVEL = 12,  /* from it on, all receipts have one */
+    JOB_TOMBSTONE_LEVEL = 12, /* and serializers check tombstones */
+};
 
 /* The records hold only the differences to the first timestamp. Equal records
  * of another time are not a batch that comes again. */
@@ -31,6 +34,7 @@ struct job *job_new(struct lane_host *host, struct route_append *asker,
                     struct plugin_set *plugins)
 {
     const struct batch_header *header = &asker->source.header;
+    const struct image *image = route_image(asker->route);
     struct job *job = MEM_NEW(struct job);
 
     job->host = host;
@@ -41,8 +45,9 @@ struct job *job_new(struct lane_host *host, struct route_append *asker,
     }
     job->moment = (struct letter_moment){
         .high_watermark = replica_high_watermark(asker->replica),
-        .moves_timestamp = route_image(asker->route)->feature_level >=
-                           STATE_SCHEMA_OF_FEATURES};
+        .moves_timestamp = image->feature_level >= STATE_SCHEMA_OF_FEATURES};
+    job->awaits_apply =
+        image->feature_level < JOB_TOMBSTONE_LEVEL || image->awaits_apply;
     job->plugins = plugins;
     job->decision.generation = (int64_t)MAX(
         lineup_index(topic->serializers),

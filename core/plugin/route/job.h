@@ -57,6 +57,7 @@ struct job {
     struct plugin_set *plugins; /* a reference; NULL: all were detached */
     struct topic *topic;        /* a reference */
     struct topic *dead_letters; /* a reference; NULL: there is no TOPIC.dlq */
+    bool awaits_apply; /* after an upgrade, which must stop no producer */
     struct letter_moment moment;
     struct lane_decision decision;
     struct refusal refusal;

@@ -181,6 +181,7 @@ static enum err sift_take_first_turn(struct sift *sift,
         .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
         .bytes_max = asker->rules.payload_bytes_max,
         .wants_plain_values = sift_has_partitioners(sift->job),
+        .spares_tombstones = sift->job->awaits_apply,
         .may_pause = true};
     return chain_produce(&chain->input, &sift->arena, &chain->result,
                          &sift->job->refusal.why);

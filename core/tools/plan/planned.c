@@ -434,8 +434,8 @@ void planned_print(const struct planned *planned, bool is_json)
     }
     planned_print_lines(planned->plan, is_json, planned->has_colours);
     if (!is_json && planned->look.state.awaits_apply) {
-        puts("From the next apply on, queues have the defaults of version "
-             "0.12, and retention.ms waits for queues and pipelines.");
+        puts("From the next apply on, serializers also check tombstones, and "
+             "retention.ms waits for queues and pipelines.");
     }
     fflush(stdout);
     planned_warn_of_failures(&planned->failures);

@@ -52,7 +52,7 @@ HARMLESS = {
     "each replica that exists must still have a record before it is answered":
         "warnings_check_min_insync",
     "they only collect or print the warnings above":
-        "plan_warn warnings_add plan_tell print_take_warning "
+        "plan_warn plan_tell print_take_warning "
         "print_take_subject print_take_alerts",
 }
 # These can do harm. They are not about failures, deletions, work or masks.
