@@ -2,6 +2,8 @@
  * or with a change that it has refused. */
 #include "server/health/problems.h"
 
+#include "config/settings/settings.h"
+
 void problems_find_other_defaults(struct problems *problems)
 {
     struct str text = controller_defaults_problem(problems->options->controller,
