@@ -49,13 +49,15 @@ static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
                               const struct topic *topic,
                               const struct topic_settings *after)
 {
-    bool is_own = str_eq(item->name, topic->name);
-    struct why why;
-
-    if (topic_check_protection(topic, after, &why)) {
-        plan_item_refuse(item, arena_printf(usage->plan_arena, "%s%s%s",
-                                            is_own ? "" : topic->name.ptr,
-                                            is_own ? "" : ": ", why.text));
+    if (topic_check_protection(topic, after, NULL)) {
+        plan_item_refuse(
+            item,
+            arena_printf(usage->plan_arena,
+                         "this could delete records, and topic %s is "
+                         "protected: write its present values into the file "
+                         "(see `tidemark topic configs %s`); to change them, "
+                         "apply protect = false alone first",
+                         topic->name.ptr, topic->name.ptr));
     } else if (topic_settings_keep_less(&topic->settings, after)) {
         struct look_topic *used = usage_add(usage, topic);
 

@@ -292,6 +292,17 @@ static void fetch_read_skip_gap(struct fetch *f, struct fetch_item *item)
     f->read_bytes += item->range.bytes;
 }
 
+static bool fetch_read_needs_plugins(const struct fetch *f,
+                                     const struct topic *topic)
+{
+    const struct route *route = f->r->api->options.route;
+
+    /* A mirror's worker compares its copy with the source. */
+    return route != NULL &&
+           plugin_manager_changes_reads(route_plugins(route), topic) &&
+           str_is_null(principal_mirror(api_principal(f->r)));
+}
+
 /* Reads a partition that needs no scan. */
 static enum flow_verdict fetch_read_range(struct fetch *f,
                                           struct fetch_item *item)
@@ -324,10 +335,7 @@ static enum flow_verdict fetch_read_range(struct fetch *f,
         fetch_read_drop(item);
     } else if (topic->settings.mirror && fetch_read_skip_empty(f, item)) {
         return FLOW_NEXT;
-    } else if (plugin_manager_changes_reads(
-                   route_plugins(f->r->api->options.route), topic) &&
-               /* A mirror's worker compares its copy with the source. */
-               str_is_null(principal_mirror(api_principal(f->r)))) {
+    } else if (fetch_read_needs_plugins(f, topic)) {
         return fetch_read_render(f, item, topic);
     } else {
         replica_note_fetch(item->replica, item->wish->fetch_offset,

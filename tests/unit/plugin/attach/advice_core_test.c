@@ -26,6 +26,7 @@ static struct advice advise(const struct splits *splits,
                             const struct spread *spread, int64_t now_ms)
 {
     const struct attachment plugin = {.plugin = STR_LIT("p"),
+                                      .on_error = ATTACHMENT_REJECT,
                                       .options = STR_LIT("{}"),
                                       .keep = STR_LIT("{}")};
 
