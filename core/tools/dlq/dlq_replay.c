@@ -14,6 +14,7 @@
 #include "tools/dlq/dlq_letter_core.h"
 #include "tools/dlq/dlq_mask.h"
 #include "tools/client/client_topic.h"
+#include "tools/client/configs.h"
 #include "tools/client/sender.h"
 #include <inttypes.h>
 #include <unistd.h>
@@ -27,6 +28,7 @@ struct dlq_run {
     struct sender *to_topic; /* NULL in a dry run without the topic */
     struct sender *to_dlq;
     struct dlq_hold *hold; /* NULL: no letter is held back */
+    int64_t retention_ms;  /* of the topic; -1: for ever; 0 also if unknown */
     /* The current partition. */
     int32_t partition;
     struct dlq_ledger ledger;
@@ -338,6 +340,19 @@ static enum err dlq_replay_check_item(struct dlq_run *run,
                : dlq_mask_check(run->replay, item, &run->arena, why);
 }
 
+/* Retention counts from the timestamp, so it would soon delete a record that
+ * has used up three quarters of it. Holds judge by the letter's timestamp. */
+static void dlq_replay_keep_alive(const struct dlq_run *run,
+                                  struct batch_record *record)
+{
+    int64_t now_ms = cluster_time_now_ms();
+
+    if (run->retention_ms >= 0 && record->timestamp >= 0 &&
+        now_ms - record->timestamp > run->retention_ms / 4 * 3) {
+        record->timestamp = now_ms;
+    }
+}
+
 /* receiver_cb */
 static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
 {
@@ -358,6 +373,9 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
                    .headers_count = in->record->headers_count},
         .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
     refusal = dlq_replay_check_item(run, item, &reason);
+    if (item->fixed.fate == DLQ_SEND) {
+        dlq_replay_keep_alive(run, &item->fixed.record);
+    }
     item->is_finished = item->fixed.fate == DLQ_DROP;
     if (run->replay->fix.schemas.err) {
         run->count--;
@@ -462,6 +480,25 @@ static void dlq_replay_count_returns(struct dlq_run *run)
     }
 }
 
+static enum err dlq_replay_ask_retention(struct dlq_run *run)
+{
+    struct dlq_topic *dlq = run->dlq;
+    struct describe_configs_response_result configs;
+    struct str retention;
+    enum err err =
+        configs_ask(dlq->client, dlq->topic, &dlq->arena, &configs, run->why);
+
+    if (err || str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
+                      STR_LIT("compact"))) {
+        return err;
+    }
+    retention = configs_value(&configs, STR_LIT("retention.ms"));
+    if (retention.len == 0 || !str_to_i64(retention, &run->retention_ms)) {
+        run->retention_ms = 0;
+    }
+    return ERR_NONE;
+}
+
 static enum err dlq_replay_open_senders(struct dlq_run *run)
 {
     bool is_dry = run->replay->preview != NULL;
@@ -479,6 +516,7 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
     enum err err = client_topic(dlq->client, dlq->topic, false, &dlq->arena,
                                 &topic, run->why);
 
+    err = err ? err : dlq_replay_ask_retention(run);
     err = err ? err
               : sender_open(dlq->client, &options, &run->to_topic, run->why);
     options.topic = dlq->name;
@@ -540,6 +578,7 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     run->replay = replay;
     run->dlq = &replay->dlq;
     run->why = why;
+    run->retention_ms = -1;
     run->jobs.replay = replay;
     dlq_topic_set_id(
         run->dlq, arena_printf(&run->dlq->arena, REPLAY_CLIENT "%" PRIx64 "-%d",

@@ -1,4 +1,5 @@
 """With default settings, a dead letter is not changed, lost or doubled."""
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -7,6 +8,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 import calls
 import share
+from records import batch
 from secure import BOSS, running
 from serving import Serving, serving
 from share import REJECT
@@ -240,3 +242,37 @@ def test_reopening_needs_read_on_the_group(tmp_path: Path) -> None:
             secure.run("acl", "allow", "User:ann", "--group", "t", "read")
             ann.run("dlq", "replay", "t", code=0)
             assert share.offsets(member.take(1)) == [0]
+
+
+@pytest.mark.parametrize("policy,days,is_renewed", [
+    ("delete", 8, True), ("delete", 6, True), ("compact,delete", 8, True),
+    ("delete", 5, False), ("compact", 8, False)])
+def test_retention_does_not_delete_a_replayed_record(
+        site: Serving, topic: str, policy: str, days: int,
+        is_renewed: bool) -> None:
+    replay = "dlq", "replay", topic, "--fix", "cents"
+    now = int(time.time()) * 1000
+    sent = now - days * DAY
+    declare(site, topic, f"""{SCHEMA}, config = {{
+      ["cleanup.policy"] = "{policy}", ["retention.ms"] = {7 * DAY} }}""")
+    with site.connect() as raw:
+        calls.append(raw, topic,
+                     batch([b'{"total":1}'], key=[b"k"], timestamp=sent))
+    planned = site.rows(*replay, "--dry-run")[0]
+    site.run(*replay)
+    for row in planned, *site.consume(topic):
+        assert (row["timestamp"] >= now if is_renewed
+                else row["timestamp"] == sent)
+
+
+def test_retention_does_not_delete_an_appended_job(
+        site: Serving, topic: str) -> None:
+    now = int(time.time()) * 1000
+    declare(site, topic, "", queue(topic))
+    with site.connect() as raw:
+        calls.append(raw, topic, batch([b"job"], timestamp=now - 6 * DAY))
+    site.run("consume", topic, "--queue", topic, "--reject", "--count", 1)
+    until(lambda: any(row["topic"] == topic and row["waiting"]
+                      for row in site.rows("dlq", "list")))
+    site.run("dlq", "replay", topic, "--fix", "upper", "--force")
+    assert site.consume(topic)[-1]["timestamp"] >= now
