@@ -21,7 +21,7 @@ struct manager_entry {
     struct manager_job *job; /* the newest; NULL: none is under way */
     uint64_t index;          /* of the last change that a job was started for */
     int32_t partitions;      /* likewise */
-    uint64_t origin_index;   /* likewise; see struct plugin_set_load */
+    uint64_t origin_index;   /* likewise; the sum for all its origins */
     uint64_t look;           /* the last one that found the entry */
 };
 
@@ -192,7 +192,9 @@ static void manager_loaded(struct work *work)
     plugin_set_unref(job->load.before);
     plugin_sources_unref(job->load.sources);
     lineup_unref(job->load.lineup);
-    lineup_unref(job->load.origin);
+    for (int32_t i = 0; i < job->load.origins.count; i++) {
+        lineup_unref(job->load.origins.items[i]);
+    }
     topic_unref(job->load.topic);
     mem_free(job);
     manager->loading--;
@@ -206,18 +208,25 @@ static bool manager_holds_letters(const struct topic *topic)
            !str_is_null(topic_name_without_dlq(topic->name));
 }
 
-/* The serializers whose masks the topic inherits; NULL: none. */
-static struct lineup *manager_find_origin(const struct plugin_manager *manager,
-                                          const struct topic *topic)
+/* The serializers whose masks the topic inherits; borrowed. */
+static struct plugin_set_origins
+manager_find_origins(const struct plugin_manager *manager,
+                     const struct topic *topic)
 {
     const struct state *state = controller_state(manager->options.controller);
-    struct lineup *origin =
-        manager_holds_letters(topic)
-            ? topics_find_lineup(&state->topics,
-                                 topic_name_without_dlq(topic->name))
-            : NULL;
+    struct str name = manager_holds_letters(topic)
+                          ? topic_name_without_dlq(topic->name)
+                          : STR_NULL;
+    struct plugin_set_origins origins = {0};
 
-    return lineup_is_pipeline(origin) ? NULL : origin;
+    while (!str_is_null(name) && origins.count < PLUGIN_SET_ORIGINS_MAX) {
+        struct lineup *origin = topics_find_lineup(&state->topics, name);
+
+        origins.items[origins.count++] =
+            lineup_is_pipeline(origin) ? NULL : origin;
+        name = topic_name_without_dlq(name);
+    }
+    return origins;
 }
 
 static void manager_start(struct plugin_manager *manager,
@@ -234,13 +243,16 @@ static void manager_start(struct plugin_manager *manager,
     job->load = (struct plugin_set_load){
         .topic = topic == NULL ? NULL : topic_ref(topic),
         .lineup = lineup_ref(lineup),
-        .origin = lineup_ref(manager_find_origin(manager, topic)),
+        .origins = manager_find_origins(manager, topic),
         .sources = sources == NULL ? NULL : plugin_sources_ref(sources),
         .before = plugin_set_ref(entry->set),
         .errors = options->errors,
         .node_id = controller_node_id(options->controller),
         .memory_bytes = options->memory_bytes,
         .time_factor = options->time_factor};
+    for (int32_t i = 0; i < job->load.origins.count; i++) {
+        lineup_ref(job->load.origins.items[i]);
+    }
     job->work = (struct work){.run = manager_load,
                               .done = manager_loaded,
                               .key = (uint64_t)(uintptr_t)entry};
@@ -255,9 +267,14 @@ static void manager_look_at(struct plugin_manager *manager, struct topic *topic,
     struct uuid id = topic == NULL ? PLUGIN_SET_OF_GROUPS : topic->id;
     struct manager_entry *entry = map_find(&manager->entries, manager_key(&id));
     int32_t partitions = topic == NULL ? 0 : topic->partitions_count;
-    uint64_t origin_index = lineup_index(manager_find_origin(manager, topic));
-    uint64_t index = MAX(lineup_index(lineup), origin_index);
+    struct plugin_set_origins origins = manager_find_origins(manager, topic);
+    uint64_t index = lineup_index(lineup);
+    uint64_t origin_index = 0;
 
+    for (int32_t i = 0; i < origins.count; i++) {
+        origin_index += lineup_index(origins.items[i]);
+        index = MAX(index, lineup_index(origins.items[i]));
+    }
     if (topic != NULL && topic->partitioner != NULL) {
         index = MAX(index, topic->partitioner->index);
     }
@@ -270,13 +287,14 @@ static void manager_look_at(struct plugin_manager *manager, struct topic *topic,
         must(map_put(&manager->entries, manager_key(&id), entry) == NULL);
     }
     entry->look = manager->looks;
-    if (entry->index != index || entry->partitions != partitions) {
+    if (entry->index != index || entry->partitions != partitions ||
+        entry->origin_index != origin_index) {
         entry->index = index;
         entry->partitions = partitions;
         manager_start(manager, entry, topic, lineup);
     }
     /* plugin_set_fits() cannot see that inherited masks are outdated. */
-    if (entry->origin_index != origin_index && entry->job != NULL) {
+    if (entry->origin_index != origin_index) {
         entry->origin_index = origin_index;
         plugin_set_unref(entry->set);
         entry->set = NULL;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "plugin/attach/checker_core.h"
 #include "plugin/host/traits_core.h"
 
 static int32_t plugin_set_places(const struct lineup *lineup)
@@ -201,38 +202,96 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
     return runner_new(&spec);
 }
 
+/* Whether it may change a produced record. `redact` does not count. */
+static bool plugin_set_may_change(const struct attachment *a,
+                                  const struct plugin_sources *sources)
+{
+    const struct plugin_source *source;
+
+    if (a->mode != ATTACHMENT_LIVE ||
+        (a->flags & ATTACHMENT_HAS_ON_PRODUCE) == 0 ||
+        traits_of_name(a->plugin).hides) {
+        return false;
+    }
+    source = plugin_sources_find(sources, a->plugin, a->generation);
+    return !checker_only_checks(source->files, source->files_count);
+}
+
 /* Only a plugin that declares `hides` is a mask on produce. NULL: no masks. */
-static struct plugin_set *plugin_set_load_masks(struct plugin_set_load load)
+static struct plugin_set *
+plugin_set_pick_masks(const struct plugin_set_load *load,
+                      const struct lineup *origin)
 {
     struct attachment items[LINEUP_SERIALIZERS_MAX];
-    struct lineup masks = {.topic = load.origin->topic, .items = items};
+    struct lineup masks = {.topic = origin->topic, .items = items};
+    bool is_changed = false;
+    bool follows_change = false;
+    struct lineup *lineup;
     struct plugin_set *set;
 
-    for (int32_t i = 0; i < load.origin->count; i++) {
-        struct attachment a = load.origin->items[i];
+    for (int32_t i = 0; i < origin->count; i++) {
+        struct attachment a = origin->items[i];
 
-        if (!traits_of_stored(&a, load.sources).hides) {
+        if (!traits_of_stored(&a, load->sources).hides) {
+            is_changed |= plugin_set_may_change(&a, load->sources);
             a.flags &= ~ATTACHMENT_RUNS_ON_PRODUCE;
         }
         if (a.mode == ATTACHMENT_LIVE &&
             (a.flags & (ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_ON_FETCH))) {
             items[masks.count++] = a;
+            follows_change |= is_changed;
         }
     }
     if (masks.count == 0) {
         return NULL;
     }
-    load.lineup = lineup_new(&masks);
-    load.before = load.before == NULL ? NULL : load.before->masks;
-    load.is_of_masks = true;
-    set = plugin_set_new(load.topic->id, load.lineup);
-    set->partitions = load.topic->partitions_count;
-    for (int32_t i = 0; i < masks.count; i++) {
-        set->items[i] =
-            plugin_set_load_runner(&load, set, &load.lineup->items[i]);
-    }
-    lineup_unref(load.lineup);
+    lineup = lineup_new(&masks);
+    set = plugin_set_new(load->topic->id, lineup);
+    set->partitions = load->topic->partitions_count;
+    /* Each on_fetch() follows every on_produce(). */
+    set->follows_change =
+        follows_change ||
+        (is_changed && (lineup->flags & ATTACHMENT_HAS_ON_FETCH) != 0);
+    lineup_unref(lineup);
     return set;
+}
+
+/* NULL: the origin of this depth has no masks. */
+static struct plugin_set *plugin_set_load_masks(struct plugin_set_load load,
+                                                int32_t depth)
+{
+    const struct lineup *origin = load.origins.items[depth - 1];
+    struct plugin_set *set =
+        origin == NULL ? NULL : plugin_set_pick_masks(&load, origin);
+
+    if (set == NULL) {
+        return NULL;
+    }
+    while (load.before != NULL && load.before->depth != depth) {
+        load.before = load.before->masks;
+    }
+    load.lineup = set->lineup;
+    load.is_of_masks = true;
+    set->depth = depth;
+    for (int32_t i = 0; i < set->lineup->count; i++) {
+        set->items[i] =
+            plugin_set_load_runner(&load, set, &set->lineup->items[i]);
+    }
+    return set;
+}
+
+static void plugin_set_prepare_letters(const struct plugin_set_load *load,
+                                       struct plugin_set *set)
+{
+    while (set->before_change < lineup_count(load->lineup) &&
+           !plugin_set_may_change(&load->lineup->items[set->before_change],
+                                  load->sources)) {
+        set->before_change++;
+    }
+    for (int32_t depth = 1; depth <= load->origins.count; depth++) {
+        set->masks = plugin_set_load_masks(*load, depth);
+        set = set->masks != NULL ? set->masks : set;
+    }
 }
 
 struct plugin_set *plugin_set_load(const struct plugin_set_load *load)
@@ -248,8 +307,8 @@ struct plugin_set *plugin_set_load(const struct plugin_set_load *load)
         /* Its readers take the topic's name from there. */
         set->lineup = lineup_new(&(struct lineup){.topic = topic->name});
     }
-    if (topic != NULL && load->origin != NULL) {
-        set->masks = plugin_set_load_masks(*load);
+    if (topic != NULL) {
+        plugin_set_prepare_letters(load, set);
     }
     if (topic != NULL && topic_has_partitioner(topic)) {
         set->partitioner =

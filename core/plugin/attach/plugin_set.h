@@ -19,9 +19,17 @@ struct plugin_set {
      * attachment has no plugin. Items encode, codecs decode. */
     struct runner **items;
     struct runner **codecs; /* directly behind items */
+    /* How many serializers come before the first one, other than `redact`, that
+     * may change a produced record. */
+    int32_t before_change;
     /* Of TOPIC.dlq: its own copies of the masks of TOPIC; NULL: there are none.
-     * plugin_set_next() leaves them out. */
+     * If TOPIC holds dead letters too, masks->masks continues with the masks
+     * that it inherits. plugin_set_next() leaves them out. */
     struct plugin_set *masks;
+    /* The rest describes such a set of masks. */
+    int32_t depth; /* how often ".dlq" follows the name of their topic */
+    /* One of them expects records as another serializer has changed them. */
+    bool follows_change;
 };
 
 #define PLUGIN_SET_OF_GROUPS ((struct uuid){0})
@@ -36,12 +44,21 @@ struct runner *plugin_set_next(const struct plugin_set *set, int32_t *at);
  * are being loaded. Find the set before reading the topic from the image. */
 bool plugin_set_fits(const struct plugin_set *set, const struct topic *topic);
 
+enum { PLUGIN_SET_ORIGINS_MAX = TOPIC_NAME_BYTES_MAX / (sizeof(".dlq") - 1) };
+
+/* Of a topic of dead letters: the serializers of its name without one ".dlq",
+ * without two, and so on. An item may be NULL. */
+struct plugin_set_origins {
+    struct lineup *items[PLUGIN_SET_ORIGINS_MAX];
+    int32_t count;
+};
+
 /* All borrowed for the call. */
 struct plugin_set_load {
     struct topic *topic; /* NULL: the set of the groups */
     struct lineup *lineup;
-    struct lineup *origin; /* of TOPIC.dlq: the serializers of TOPIC; or NULL */
-    bool is_of_masks;      /* private */
+    struct plugin_set_origins origins;
+    bool is_of_masks; /* private */
     struct plugin_sources *sources;
     struct plugin_set
         *before; /* its unchanged runners are shared; may be NULL */

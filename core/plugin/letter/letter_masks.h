@@ -2,14 +2,15 @@
  *
  * A mask sees a letter as the client sent it, without the broker's notes. Bad
  * records are normal here, so a letter that a mask fails for stops no reader:
- * it is withheld. On a plugin or view thread. */
+ * it is withheld. So is a letter that lacks the changes which a mask expects
+ * from other serializers. On a plugin or view thread. */
 #ifndef LETTER_LETTER_MASKS_H
 #define LETTER_LETTER_MASKS_H
 
 #include "plugin/attach/plugin_set.h"
 
 /* The value and the mark of a withheld letter. */
-#define LETTER_UNREADABLE "a mask of the topic cannot read this letter"
+#define LETTER_UNREADABLE "withheld: serializers may hide a part of this letter"
 
 struct letter_masks {
     struct plugin_context context; /* of the reader, or of the producer */
@@ -18,13 +19,16 @@ struct letter_masks {
     unsigned thread; /* as in struct runner_call */
     int64_t now_ms;  /* monotonic */
     /* The letters are about to be stored. Only `redact` on produce runs then,
-     * because other masks may change a value each time, as a hash does. */
+     * because other masks may change a value each time, as a hash does.
+     * Behind a change it does not: a replay needs the fields to repeat that. */
     bool is_for_storing;
     bool keeps_unreadable; /* such a letter stays as it is */
     /* Out: a mask that is disabled or not loaded; null: none. From the set. */
     struct str absent;
 
-    int32_t count; /* private from here on */
+    const struct plugin_set *set; /* private from here on */
+    struct letter_masks *inner;   /* of set->masks; owned */
+    int32_t count;
     struct runner *runners[LINEUP_SERIALIZERS_MAX];
     struct runner_call calls[LINEUP_SERIALIZERS_MAX];
     struct plugin *plugins[LINEUP_SERIALIZERS_MAX];

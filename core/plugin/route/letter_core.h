@@ -4,7 +4,8 @@
  * `redact` keeps off the disk. Notes follow: the headers tidemark.dlq.{topic,
  * partition,stage,plugin,version,reason,client_id,principal,at,timestamp}, all
  * as text. "topic" is always the first note. The letter's own timestamp is
- * "at", so retention counts from then.
+ * "at", so retention counts from then. The note "key_removed" says that the key
+ * was equal to such a field.
  *
  * A replay must not overwrite later records of a compacted topic, so letters of
  * such a topic also note:

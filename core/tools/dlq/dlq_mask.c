@@ -94,8 +94,9 @@ static enum err dlq_mask_refuse(const struct dlq_replay *replay,
                                        : "drop that record with --fix");
 }
 
-enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
-                        struct arena *arena, struct why *why)
+static enum err dlq_mask_check_verdict(struct dlq_replay *replay,
+                                       struct dlq_item *item,
+                                       struct arena *arena, struct why *why)
 {
     enum replay_verdict verdict = dlq_mask_verdict(&item->letter);
     bool is_withheld = dlq_letter_is_withheld(&item->letter);
@@ -133,4 +134,23 @@ enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
         replay->masked++;
     }
     return ERR_NONE;
+}
+
+enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
+                        struct arena *arena, struct why *why)
+{
+    enum err err = dlq_mask_check_verdict(replay, item, arena, why);
+
+    if (err || replay->is_forced || item->fixed.fate != DLQ_SEND ||
+        !str_is_null(item->fixed.record.key) ||
+        str_is_null(dlq_letter_note(&item->letter, "key_removed"))) {
+        return err;
+    }
+    replay->needs_force = true;
+    return why_set(why, ERR_INVALID,
+                   "the letter at partition %" PRId32 ", offset %" PRId64
+                   " of \"%.*s\" has lost its key, which was equal to a hidden "
+                   "field: give it another key with --fix, or send it without "
+                   "one with --force",
+                   item->partition, item->offset, STR_ARG(replay->dlq.name));
 }

@@ -25,13 +25,27 @@ PLUGINS = {
     end }""",
     "close": """return { api = 1, on_produce = function(r)
       return r.value .. "}" end }""",
+    "derive": """return { api = 1, on_produce = function(r)
+      return tm.json.edit(r.value, { set = { user = #r:json("email") } })
+    end }""",
+    "own-derive": """return { api = 1, hides = true, on_produce = function(r)
+      return tm.json.edit(r.value, { set = { user = #r:json("email") } })
+    end }""",
+    "rename": """return { api = 1, on_produce = function(r)
+      return (r.value:gsub('"mail"', '"email"')) end }""",
+    "check-and-rename": """return { api = 1, on_produce = function(r)
+      if not r:json("id") then return tm.dead_letter("no id") end
+      return (r.value:gsub('"mail"', '"email"'))
+    end }""",
+    "rekey": 'return { api = 1, on_produce = function() return { key = "7" } '
+             "end }",
 }
 ONCE = '{ "once", on_error = "dead_letter" }'
 REDACT = '{ "redact", mask = { "email" } }'
 ON_FETCH = """{ "redact", mask = { "email" }, on = "fetch",
   except = { "User:mailer" } }"""
 SENT, MASKED = '{"email":"topsecret"}', '{"email":"***"}'
-UNREADABLE = "a mask of the topic cannot read this letter"
+UNREADABLE = "withheld: serializers may hide a part of this letter"
 
 
 def declaration(topic: str, *masks: str) -> str:
@@ -177,11 +191,89 @@ def test_a_fix_of_an_unreadable_letter_needs_force(
     assert values(site, topic) == [MASKED]
 
 
-def test_a_key_that_equals_the_hidden_field_is_withheld(
+def test_a_key_that_equals_the_hidden_field_is_not_stored(
         site: Serving, topic: str) -> None:
+    replay = "dlq", "replay", topic
     declare(site, topic, REDACT)
     site.run("produce", topic, "--key", "topsecret", SENT)
+    assert "topsecret" not in json.dumps([
+        site.rows("sql", f"select * from records where topic = '{topic}.dlq'"),
+        site.rows("dlq", "show", topic)])
+    assert values(site, f"{topic}.dlq") == [MASKED]
+    for more in ["--dry-run"], []:
+        assert "has lost its key" in site.run(*replay, *more, code=1)[1]
+    site.run(*replay, "--fix", "rekey")
+    assert [(row["key"], row["value"], row["headers"])
+            for row in site.consume(topic)] == [("7", MASKED, [])]
+
+
+def test_a_stored_key_that_equals_the_hidden_field_is_withheld(
+        site: Serving, topic: str) -> None:
+    declare(site, topic, ON_FETCH)
+    site.run("produce", topic, "--key", "topsecret", SENT)
     assert values(site, f"{topic}.dlq") == [UNREADABLE]
+
+
+@pytest.mark.parametrize("derive", ['"derive"', '"own-derive"'])
+def test_a_replay_derives_values_from_the_field_as_it_was_sent(
+        site: Serving, topic: str, derive: str) -> None:
+    declare(site, topic, derive, REDACT)
+    site.run("produce", topic, SENT)
+    assert len(values(site, f"{topic}.dlq")) == 1
+    site.run("dlq", "replay", topic)
+    assert json.loads(*values(site, topic)) == {"email": "***", "user": 9}
+
+
+@pytest.mark.parametrize("serializers", [
+    f'"rename", {ONCE}, {REDACT}', f'{ONCE}, "rename", {ON_FETCH}',
+    f'{ONCE}, {ON_FETCH}, "rename"', f'{ONCE}, "rename", "pseudonym"',
+    f'{{ "check-and-rename", on_error = "dead_letter" }}, {REDACT}'],
+    ids=["produce", "fetch", "fetch-first", "pseudonym", "one-script"])
+def test_a_letter_is_withheld_if_a_change_comes_before_the_mask(
+        site: Serving, topic: str, serializers: str) -> None:
+    sent = '{"mail":"topsecret"}'
+    site.config(f"""topics = {{ ["{topic}"] = {{ partitions = 1,
+      serializers = {{ {serializers} }} }} }}""")
+    site.run("apply", "--yes", "--allow-reveal")
+    site.run("produce", topic, "--key", "topsecret", sent)
+    assert values(site, f"{topic}.dlq") == [UNREADABLE]
+    assert site.rows("dlq", "show", topic)[0]["value"] == sent
+
+
+@pytest.mark.parametrize("serializers", [
+    (REDACT, '"derive"'), ('{ "json-schema", schema = {} }', REDACT),
+    ('{ "derive", mode = "shadow" }', REDACT),
+    ('{ "redact", remove = { "pin" } }', REDACT)],
+    ids=["change-behind", "check", "shadow", "redact"])
+def test_other_serializers_leave_a_letter_masked_and_readable(
+        site: Serving, topic: str, serializers: tuple[str, ...]) -> None:
+    declare(site, topic, *serializers)
+    site.run("produce", topic, SENT)
+    assert "topsecret" not in stored(site, f"{topic}.dlq")
+    assert values(site, f"{topic}.dlq") == [MASKED]
+
+
+@pytest.mark.parametrize("mask,masked", [
+    (REDACT, MASKED), (ON_FETCH, MASKED), ('"pseudonym"', '{"email":"#9"}')],
+    ids=["produce", "fetch", "pseudonym"])
+def test_the_letters_of_letters_get_a_later_mask(
+        site: Serving, topic: str, mask: str, masked: str) -> None:
+    def apply(*masks: str, of_letters: str = "") -> None:
+        site.config(declaration(topic, *masks) + f"""
+          topics["{topic}.dlq"] = {{ serializers = {{ {of_letters} }} }}
+          groups = {{ ["{topic}"] = {{ queue = {{ start = "earliest" }} }} }}""")
+        site.run("apply", "--yes", "--allow-reveal")
+
+    letters = f"{topic}.dlq"
+    apply()
+    site.run("produce", topic, SENT)
+    site.run("consume", letters, "--queue", topic, "--reject", "--count", 1)
+    until(lambda: any(row["topic"] == letters and row["waiting"]
+                      for row in site.rows("dlq", "list")))
+    apply(mask)
+    assert values(site, letters) == values(site, f"{letters}.dlq") == [masked]
+    apply(mask, of_letters='{ "redact", remove = { "pin" }, on = "fetch" }')
+    assert values(site, f"{letters}.dlq") == [masked]
 
 
 def test_exceptions_hold_and_force_hashes_nothing_twice(

@@ -17,7 +17,7 @@ from views import Site
 from waiting import until
 
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
-UNREADABLE = b"a mask of the topic cannot read this letter"
+UNREADABLE = b"withheld: serializers may hide a part of this letter"
 CONFIG = """
 topics = {
   jobs = {}, twice = {},
