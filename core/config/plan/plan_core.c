@@ -510,6 +510,7 @@ void plan_compare(const struct plan_input *input,
         plan_compare_topic(&work, &input->settings->topics[i]);
     }
     plan_compare_groups(&work);
+    plan_check_routers(&work);
     plan_compare_views(&work);
     plan_compare_pipelines(&work);
     plan_check_masked_reads(&work);

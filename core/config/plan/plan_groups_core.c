@@ -33,6 +33,8 @@ struct lineup plan_outline_groups(const struct settings_lineup *wanted,
         items[i].stage = wanted->items[i].spec.stage;
         items[i].pattern = wanted->items[i].spec.pattern;
         items[i].queue = wanted->items[i].spec.queue;
+        items[i].plugin = wanted->items[i].spec.plugin;
+        items[i].options = wanted->items[i].spec.options;
     }
     return (struct lineup){.items = items, .count = wanted->count};
 }

@@ -56,11 +56,15 @@ void plan_compare_defaults(struct plan_work *work);
 
 /* plan_groups_core.c: differences in the assignors and queues. */
 void plan_compare_groups(struct plan_work *work);
-/* The stages, patterns and queues of the declared groups, in the arena. */
+/* The declared groups, without the settings of their plugins. In the arena. */
 struct lineup plan_outline_groups(const struct settings_lineup *wanted,
                                   struct arena *arena);
 /* Adds an unmanaged item for each group config. */
 void plan_list_group_configs(struct plan_work *work);
+
+/* plan_routers_core.c: refuses a plan after which a queue would wait, because
+ * its router's order cannot hold; after the topics and the groups. */
+void plan_check_routers(struct plan_work *work);
 
 /* plan_configs_core.c: differences in configs. after: gets what the configs of
  * the topic come to once they are applied; topic: NULL: it does not exist.

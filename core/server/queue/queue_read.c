@@ -13,7 +13,7 @@
 #include "plugin/lua/watchdog.h"
 #include "plugin/render/render_view.h"
 #include "plugin/route/route.h"
-#include "server/queue/queue_order_core.h"
+#include "metadata/model/queue_order_core.h"
 #include "storage/log/log_headers.h"
 #include "storage/log/log_job.h"
 
@@ -604,7 +604,8 @@ bool queue_read_start(struct queue_read *read)
     if (is_new && !read->settings->awaits_apply &&
         controller_image(read->options->controller)->feature_level >=
             QUEUE_DEFAULTS_LEVEL &&
-        !queue_order_holds(router, source.topic)) {
+        !queue_order_holds(router, source.topic->partitioner,
+                           source.topic->partitions_count)) {
         read->waits_for = queue_placement_wait;
         return true;
     }

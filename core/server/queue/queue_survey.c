@@ -1,6 +1,7 @@
 /* queue_survey.c - see queue_survey.h. */
 #include "server/queue/queue_survey.h"
 
+#include "metadata/model/queue_order_core.h"
 #include "base/array.h"
 #include "base/escape.h"
 #include "server/queue/queues_private.h"
@@ -25,11 +26,8 @@ static void survey_diagnose(const struct hosted_queue *queue,
                       out->stats.next < queue->end;
 
     if (queue->waits_for == queue_placement_wait) {
-        out->problem = "the queue waits, because its router orders jobs by a "
-                       "field or header that does not choose their partition";
-        out->remedy = "give the topic the partitioner \"by-field\" with that "
-                      "field, or let producers use it as the record's key and "
-                      "set router = \"by-key\"; then run `tidemark apply`";
+        out->problem = "the queue waits, because " QUEUE_ORDER_CAUSE;
+        out->remedy = QUEUE_ORDER_REMEDY "; then run `tidemark apply`";
     } else if (queue->waits_for != NULL) {
         out->problem =
             arena_printf(arena, "the queue waits for %s", queue->waits_for).ptr;

@@ -181,10 +181,13 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
     doctor_tell(
         local->doctor, "groups", DOCTOR_PROBLEM,
         arena_printf(arena,
-                     "group \"%.*s\" began at the end of topic \"%.*s\": it "
+                     "group \"%.*s\" %s of topic \"%.*s\": it "
                      "has left out at least %s older record%s",
-                     STR_ARG(group), STR_ARG(topic),
-                     print_number(arena, records).ptr, records == 1 ? "" : "s"),
+                     STR_ARG(group),
+                     values[3].whole ? "did not begin at the first record"
+                                     : "began at the end",
+                     STR_ARG(topic), print_number(arena, records).ptr,
+                     records == 1 ? "" : "s"),
         arena_printf(
             arena,
             "set %s for new groups; to read these records now, stop %s and run "

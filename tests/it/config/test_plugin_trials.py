@@ -134,6 +134,9 @@ def test_a_router_is_tried(site):
     text, _, warnings = plan(site, typo)
     assert 'not known yet; tried on all topics, by-key reads "custmer"' in text
     assert not warnings
+    site.declare(f"{{ t = {{ partitioner = {placing('return 0')} }} }}"
+                 + queue("nil"))  # so that the router's order may hold
+    site.apply()
     join(site)
     assert plan(site, typo)[2] == [
         ('jobs*: by-key reads "custmer", which is in 0 of the last 40 records: '

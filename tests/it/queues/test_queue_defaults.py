@@ -145,6 +145,7 @@ def test_a_queue_waits_while_its_order_cannot_hold(site: Site,
         {"customer": "ada", "region": n})} for n in range(8)))
     worker = site.worker()
     until(lambda: not worker.poll() and "by-field" in site.problems())
+    assert '"by-field"' in site.run("apply", "--yes", code=1)
     site.declare("router = 'by-key'", f"partitions = 4, {partitioner}")
     assert len(worker.work(8)) == 8
 
@@ -157,3 +158,49 @@ def test_the_jobs_of_a_field_run_in_order(site: Site, topic: str) -> None:
     site.declare(BY_CUSTOMER, topic)
     site.send("t", *({"key": value, "value": value} for value in values))
     assert site.work(8) == site.values("t")
+
+
+BY_FIELD = "partitions = 2, partitioner = { 'by-field', field = 'customer' }"
+
+
+def config(queue: str, topic: str) -> str:
+    return (f"topics = {{ t = {{ {topic} }} }}\n"
+            f"groups = {{ q = {{ queue = {{ {queue} }} }} }}")
+
+
+@pytest.mark.parametrize("before, after", [
+    (config("", "partitions = 2"), config(BY_CUSTOMER, "partitions = 2")),
+    (config(BY_CUSTOMER, BY_FIELD),
+     config(BY_CUSTOMER.replace("customer", "region"), BY_FIELD)),
+    (config(BY_CUSTOMER, BY_FIELD),
+     config(BY_CUSTOMER, "partitions = 2, partitioner = false")),
+    (config(BY_CUSTOMER, "partitions = 1"),
+     config(BY_CUSTOMER, "partitions = 2"))],
+    ids=["new router", "other field", "no partitioner", "growth"])
+def test_a_change_that_would_stop_a_queue_is_refused(
+        start_broker: Callable[..., Broker], tmp_path: pathlib.Path,
+        before: str, after: str) -> None:
+    file = tmp_path / "config.lua"
+    file.write_text(before)
+    with contextlib.ExitStack() as stack:
+        site = Site(tmp_path, start_broker(CONFIG=str(file)), stack)
+        site.worker()
+    file.write_text(after)
+    told = site.run("plan", code=1)
+    assert 'queue "q" would wait' in told and '"by-field"' in told
+    site.broker.restart()
+    site.send("t", '{"customer":"ada","region":1}')
+    assert site.run("consume", "t", "--queue", "q", "--count", 1)
+    assert ("'config'" in site.problems()) == ("partitions = 1" not in before)
+    site.apply(config(BY_CUSTOMER, BY_FIELD))
+
+
+def test_doctor_names_the_start_of_a_queue_that_skipped_jobs(
+        site: Site) -> None:
+    site.declare()
+    site.send("t", "before")
+    site.declare("")
+    site.send("t", "after")
+    assert site.work(1) == ["after"]
+    told = " ".join(site.run("doctor", code=1).split())
+    assert 'did not begin at the first record of topic "t"' in told

@@ -1,5 +1,5 @@
 /* queue_order_core.c - see queue_order_core.h. */
-#include "server/queue/queue_order_core.h"
+#include "metadata/model/queue_order_core.h"
 
 #include "base/jsonscan.h"
 
@@ -41,13 +41,12 @@ static bool order_is_placed(const struct attachment *partitioner,
 }
 
 bool queue_order_holds(const struct attachment *router,
-                       const struct topic *topic)
+                       const struct attachment *partitioner, int32_t partitions)
 {
-    const struct attachment *partitioner = topic->partitioner;
     struct str field;
     struct str header;
 
-    if (router == NULL || topic->partitions_count == 1 ||
+    if (router == NULL || partitions == 1 ||
         !str_eq(router->plugin, STR_LIT("by-key"))) {
         return true;
     }
