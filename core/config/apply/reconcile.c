@@ -668,7 +668,9 @@ static void reconcile_round(struct reconcile *reconcile)
     struct plan *plan =
         plan_new(&(struct plan_input){.settings = reconcile->options.settings,
                                       .state = reconcile_state(reconcile),
-                                      .is_for_broker = true});
+                                      .is_for_broker = true,
+                                      .look = reconcile_guard_held,
+                                      .arg = &reconcile->options});
 
     arena_reset(&reconcile->round);
     if (reconcile_awaits_creator(reconcile, plan)) {

@@ -11,6 +11,7 @@
 #include "config/plan/reconcile_core.h"
 
 struct dataflow;
+struct replicas;
 
 struct reconcile_result {
     size_t topics;       /* that were created */
@@ -41,6 +42,7 @@ struct reconcile_options {
     const char *data_folder;
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct replicas *replicas;
     struct net *net; /* of clients */
     struct registry_calls *registry;
     /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */

@@ -93,6 +93,11 @@ void reconcile_append_alerts(struct reconcile_options *options);
  * it before the first change. */
 void reconcile_watch_exposure(struct reconcile_options *options);
 
+/* reconcile_held.c: the `look` of a plan; arg: the options. Makes each item
+ * need a flag if it may release expired records. */
+void reconcile_guard_held(void *arg, struct plan_item *items, size_t count,
+                          struct arena *arena);
+
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */
 void reconcile_log_change(const struct reconcile_change *change);
 /* Logs why the plugins of a step could not be attached. */

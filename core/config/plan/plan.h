@@ -281,7 +281,7 @@ struct plan_item {
     struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 
-    bool drops_jobs;    /* of queues, which a warning counts */
+    bool drops_jobs;    /* of queues or pipelines; a warning counts them */
     struct str reveals; /* who would newly get masked data; empty: nobody */
     /* The flags that the item lacks; NULL: none. Apply skips such a deletion.
      * With any other such item, it changes nothing. */

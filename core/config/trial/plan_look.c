@@ -132,4 +132,5 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
     plan_memory_warn(look, items, count, arena);
     plan_look_at_history(look, items, count, arena);
     plan_look_at_usage(look, items, count, arena);
+    plan_held_guard(look, items, count, arena);
 }

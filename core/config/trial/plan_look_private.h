@@ -123,7 +123,16 @@ void plan_memory_warn(const struct plan_look *look, struct plan_item *items,
 void plan_look_at_history(struct plan_look *look, struct plan_item *items,
                           size_t count, struct arena *arena);
 
-/* plan_loss.c: sets the contents of used->deletion, or else the loss of
+/* plan_held.c: guards the items that would release expired records. */
+void plan_held_guard(struct plan_look *look, struct plan_item *items,
+                     size_t count, struct arena *arena);
+
+/* plan_loss.c: the first offset that this retention.ms would leave now, if it
+ * waited for nobody; -1: it is not known. */
+int64_t plan_loss_find_unexpired(const struct plan_look *look,
+                                 const struct look_topic *used,
+                                 int32_t partition, int64_t retention_ms);
+/* Sets the contents of used->deletion, or else the loss of
  * used->cleanup. So many topics share the limits of reading. */
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,

@@ -151,6 +151,31 @@ static int64_t loss_retain(const struct loss_job *job,
                      job->log->end);
 }
 
+int64_t plan_loss_find_unexpired(const struct plan_look *look,
+                                 const struct look_topic *used,
+                                 int32_t partition, int64_t retention_ms)
+{
+    const struct tier_partition *tier = used->topic->partitions[partition].tier;
+    struct loss_job job = {.log = &used->partitions[partition]};
+    struct retain_limits limits = {.retention_ms = retention_ms,
+                                   .retention_bytes = -1,
+                                   .safe_end = INT64_MAX,
+                                   .retain = true};
+    struct peek_segments all;
+    int64_t first = -1;
+
+    if (job.log->disk != NULL &&
+        peek_list_segments(
+            job.log->disk,
+            plan_look_folder(look, used->topic, partition, &job.arena),
+            job.log->end, &job.arena, &all, NULL) == ERR_NONE) {
+        all = tier == NULL ? all : plan_tier_segments(tier, &all, &job.arena);
+        first = loss_retain(&job, &all, limits, look->now_ms);
+    }
+    arena_reset(&job.arena);
+    return first;
+}
+
 static bool loss_take_old(void *arg, const struct batch_header *batch,
                           const struct record *record)
 {

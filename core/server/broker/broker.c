@@ -228,6 +228,7 @@ static void broker_apply_config(struct server *server)
                                  .workers = server->workers,
                                  .controller = server->controller,
                                  .plugins = server->plugins,
+                                 .replicas = server->replicas,
                                  .net = server->net,
                                  .registry = server->registry,
                                  .notify = server->notify,

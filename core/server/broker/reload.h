@@ -14,12 +14,14 @@
 #include "config/settings/settings.h"
 
 struct reload;
+struct replicas;
 
 struct reload_options {
     const struct settings *settings; /* that the broker was started with ... */
     const struct settings_input *input; /* ... and what they were read from */
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct replicas *replicas;
     struct net *net;
     struct registry_calls *registry;
     struct workers *workers;

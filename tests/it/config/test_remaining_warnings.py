@@ -14,7 +14,8 @@ WARNS = re.compile(r'\b(plan_warn|warnings_add|policy_warn)\b|"warning: '
 # The functions that warn, by the reason.
 HARMLESS = {
     "it describes a change that needs --allow-delete":
-        "plan_compare_copies plan_warn_of_queues plan_warnings_of",
+        "plan_compare_copies plan_warn_of_queues plan_warnings_of "
+        "plan_release_guard",
     "it describes a change that needs --allow-reveal":
         "policy_find_reveals policy_put_in_order",
     "the producer gets an error, and keeps its record":
