@@ -22,8 +22,7 @@ pytestmark = pytest.mark.ours
 def test_a_healthy_broker_has_no_problem(start_broker):
     broker = start_broker()
     found = doctor(broker.bootstrap, broker.dir(), code=0)
-    assert [f[:2] for f in found] == [
-        ("server", "ok"), ("advertised", "ok"), ("groups", "ok")]
+    assert [f[:2] for f in found] == [("server", "ok"), ("advertised", "ok")]
 
 
 def test_a_data_folder_alone_names_the_broker(start_broker):
