@@ -150,8 +150,8 @@ static void plan_words_text(struct arena *arena,
     before.active_partitions = wanted->spec.active_partitions;
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL; at++) {
-        struct str from = attachment_spec_get(&before, at);
-        struct str to = attachment_spec_get(&wanted->spec, at);
+        struct str from = attachment_spec_show(&before, at);
+        struct str to = attachment_spec_show(&wanted->spec, at);
 
         if (!str_eq(from, to)) {
             plan_append_change(arena, text, at->name,
@@ -304,15 +304,6 @@ static struct str plan_serializers_text(const struct plan_item *item,
     return arena_printf(arena, "%s%s", list.ptr, changes.ptr);
 }
 
-/* queue: its settings, as JSON. */
-static bool plan_queue_drops_dead_jobs(struct str queue)
-{
-    struct jsonscan_value value;
-    bool failed = false;
-
-    return !jsonscan_find(queue, STR_LIT("dead_letter"), &value, &failed);
-}
-
 /* "queue changed, lock "1m" -> "5m", router none -> by-key@1f" */
 static struct str plan_queue_text(const struct plan_plugin *pair,
                                   struct arena *arena)
@@ -328,12 +319,6 @@ static struct str plan_queue_text(const struct plan_plugin *pair,
     after.spec.options = pair->wanted->spec.queue;
     if (is_new) {
         plan_new_options_text(arena, &after, &text);
-        if (plan_queue_drops_dead_jobs(after.spec.options)) {
-            text = arena_printf(arena,
-                                "%s, drops jobs that keep failing (dead_letter "
-                                "= true keeps them)",
-                                text.ptr);
-        }
     } else {
         struct attachment before = {.options = pair->attached->queue};
 

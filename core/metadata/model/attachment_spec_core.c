@@ -41,6 +41,17 @@ struct str attachment_spec_get(const struct attachment_spec *spec,
     return value;
 }
 
+struct str attachment_spec_show(const struct attachment_spec *spec,
+                                const struct attachment_setting *setting)
+{
+    struct str value = attachment_spec_get(spec, setting);
+
+    return strcmp(setting->name, "on_fetch_error") == 0 &&
+                   str_eq(value, STR_LIT("null"))
+               ? STR_LIT("stop")
+               : value;
+}
+
 void attachment_spec_set(struct attachment_spec *spec,
                          const struct attachment_setting *setting,
                          struct str value)

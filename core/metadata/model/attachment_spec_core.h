@@ -56,6 +56,9 @@ bool attachment_setting_is_sent(const struct attachment_setting *setting,
 /* The value of a setting; of a flag, "true" or "false". */
 struct str attachment_spec_get(const struct attachment_spec *spec,
                                const struct attachment_setting *setting);
+/* The same for people: on_fetch_error = "stop" is stored as "null". */
+struct str attachment_spec_show(const struct attachment_spec *spec,
+                                const struct attachment_setting *setting);
 /* Sets a setting that is not a flag. */
 void attachment_spec_set(struct attachment_spec *spec,
                          const struct attachment_setting *setting,

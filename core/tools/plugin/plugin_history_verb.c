@@ -217,9 +217,9 @@ static struct str history_options_cell(struct stored_plugin *stored,
     text = str_is_null(text) ? STR_LIT("(not shown)") : text;
     for (const struct attachment_setting *at = attachment_settings;
          at->name != NULL && !str_is_null(before.plugin); at++) {
-        struct str value = attachment_spec_get(&after, at);
+        struct str value = attachment_spec_show(&after, at);
 
-        if (!str_eq(value, attachment_spec_get(&before, at))) {
+        if (!str_eq(value, attachment_spec_show(&before, at))) {
             text = arena_printf(
                 &stored->arena, "%.*s %s=%.*s", STR_ARG(text), at->name,
                 STR_ARG(str_is_null(value) ? STR_LIT("none") : value));

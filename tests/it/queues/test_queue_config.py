@@ -175,12 +175,11 @@ def test_each_mistake_is_named(tmp_path):
 
 
 @pytest.mark.ours
-def test_the_plan_says_that_a_new_queue_drops_dead_jobs(site):
+def test_the_plan_shows_only_the_given_settings_of_a_new_queue(site):
     site.config("groups = { a = { queue = {} },"
-                " b = { queue = { dead_letter = true } } }")
+                " b = { queue = { dead_letter = false } } }")
     plan = site.run("apply", "--yes")[0]
-    assert "a: new queue, drops jobs that keep failing" in plan
-    assert plan.count("drops jobs") == 1
+    assert "a: new queue; b: new queue, dead_letter false" in plan
 
 
 @pytest.mark.ours
