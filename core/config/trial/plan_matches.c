@@ -366,7 +366,7 @@ static bool matches_feed_batch(void *arg, const struct batch_header *stored,
     struct arena arena = {0};
     struct str batch;
 
-    filter.source.may_stop = true;
+    filter.source.may_stop = filter.source.needs_values = true;
     for (int32_t i = 0; i < job->source.count; i++) {
         struct attachment settings = {.stage = ATTACHMENT_SERIALIZER};
 

@@ -8,7 +8,8 @@
  *
  * Tombstones skip encode() and decode(). Unless the plugin says null_values =
  * true, its other hooks are only probed with them: a call that reads or
- * replaces the value ends there, and the tombstone passes.
+ * replaces the value ends there, and the tombstone passes. If the plugin is a
+ * mask, the tombstone loses its headers.
  *
  * A record that exceeds time or memory fails alone (plugin_loop()). When a hook
  * has used up its time for the batch, a produce pauses, and a fetch cuts the
@@ -135,6 +136,9 @@ struct chain_input {
     /* A reader can wait at a record from first_offset on. Without may_cut and
      * without a view, it then gets nothing of the batch. */
     bool may_stop;
+    /* It also waits at a value that a mask withholds, whatever on_error says.
+     */
+    bool needs_values;
     int64_t first_offset;
 };
 

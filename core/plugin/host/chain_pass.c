@@ -38,6 +38,7 @@ static bool chain_pass_next(struct chain_pass *pass)
     pass->is_pending = false;
     pass->is_too_large = false;
     pass->is_crowded = false;
+    pass->is_withheld = false;
     while (!chain_pass_overflows(pass) && !chain_pass_is_halted(pass) &&
            record_iter_next(&pass->iter, &pass->record)) {
         const struct chain_verdict *verdict = &run->verdicts[++pass->at];
@@ -68,9 +69,34 @@ static bool chain_pass_is_probe(const struct chain_pass *pass)
     return pass->probes_tombstones && str_is_null(pass->record.value);
 }
 
-/* Lets the current tombstone pass as if the hook had not been called. */
+/* Whether the member may hide more of a record than fields of its value. */
+static bool chain_pass_may_mask_more(const struct chain_pass *pass)
+{
+    const struct plugin_manifest *manifest =
+        plugin_program_manifest(pass->member->plugin->program);
+
+    return !manifest->hides_only_values &&
+           (manifest->hides ||
+            (pass->member->may_hide && pass->hook == PLUGIN_ON_FETCH));
+}
+
+/* Ends a probe without an answer. The tombstone keeps nothing that a mask might
+ * have hidden. It cannot lose its key, so it fails if a mask may change keys.
+ */
 static void chain_pass_discard(struct chain_pass *pass)
 {
+    bool is_mask = chain_pass_may_mask_more(pass);
+
+    if (is_mask && !pass->run->is_fetch && pass->member->allows_key_change) {
+        chain_verdict_fail(
+            pass,
+            STR_LIT("the mask may change keys, but needs a value, which a "
+                    "tombstone lacks: give the plugin null_values = true"));
+        return;
+    }
+    if (is_mask) {
+        chain_verdict_strip(pass);
+    }
     pass->member->tally.records--;
     pass->is_pending = false;
 }
@@ -236,6 +262,7 @@ enum err chain_pass_run(struct chain_run *run, struct chain_member *member,
     } else if (chain_pass_is_optional(pass)) {
         pass->takes_null_values =
             hook == PLUGIN_ON_FETCH; /* it may, if loaded */
+        pass->probes_tombstones = false;
         chain_pass_fail_rest(pass, member->absence, false);
     } else {
         return why_set(why, ERR_UNSUPPORTED, "%.*s", STR_ARG(member->absence));

@@ -17,6 +17,7 @@ struct chain_pass {
     bool is_pending;      /* the hook has not answered for it yet */
     bool is_too_large;    /* the hook's answer for it was */
     bool is_crowded;      /* it failed because the batch has grown */
+    bool is_withheld;     /* it failed because a mask withheld its value */
     size_t bytes;         /* of the records that this pass rewrote */
     int64_t turn_ns;      /* the time after which it stops between records */
     bool is_paused;
@@ -66,6 +67,9 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out);
  * large. MAY_LJMP. */
 void chain_verdict_apply(struct chain_pass *pass,
                          const struct chain_answer *answer);
+/* Removes the current record's headers, apart from the schema id of its key
+ * and the mark of a withheld value. */
+void chain_verdict_strip(struct chain_pass *pass);
 /* Applies on_error to the current record. */
 void chain_verdict_fail(struct chain_pass *pass, struct str reason);
 /* The same for a record that ran out of time or memory. A view tries it again.

@@ -1,6 +1,7 @@
 /* chain_verdict.c - applies a hook's answer or failure to one record. */
 #include "plugin/host/chain_private.h"
 
+#include "plugin/format/schema_header_core.h"
 #include "plugin/host/plugin_private.h"
 #include "plugin/host/reason_core.h"
 #include "wire/record_edit.h"
@@ -39,7 +40,8 @@ enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
     if (chain_verdict_hides_failures(pass)) {
         return CHAIN_ON_ERROR_DROP;
     }
-    if (pass->run->is_fetch && !keeps && chain_verdict_may_stop(pass)) {
+    if (pass->is_withheld ||
+        (pass->run->is_fetch && !keeps && chain_verdict_may_stop(pass))) {
         return CHAIN_ON_ERROR_STOP;
     }
     if (pass->hook == PLUGIN_DECODE) {
@@ -82,6 +84,32 @@ static void chain_verdict_save(struct chain_pass *pass)
     }
     *run->changes[pass->at] = pass->record;
     pass->bytes += plugin_record_size(&pass->record);
+}
+
+void chain_verdict_strip(struct chain_pass *pass)
+{
+    struct chain_run *run = pass->run;
+    struct record *record = &pass->record;
+    struct str id = schema_header_find(record, SCHEMA_KEY).value;
+
+    if (record->headers_count == (str_is_null(id) ? 0 : 1)) {
+        return;
+    }
+    pass->member->tally.changed++;
+    if (pass->member->is_shadow) {
+        return;
+    }
+    record->headers.len = 0;
+    record->headers_count = 0;
+    if (!str_is_null(id)) {
+        record_edit_add_header(record, schema_header_name(SCHEMA_KEY), id,
+                               run->arena);
+    }
+    if (run->withheld != NULL && !str_is_null(run->withheld[pass->at])) {
+        record_edit_add_header(record, CHAIN_MARK, run->withheld[pass->at],
+                               run->arena);
+    }
+    chain_verdict_save(pass);
 }
 
 static void chain_verdict_mark(struct chain_pass *pass, struct str text)
@@ -276,9 +304,9 @@ static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
 }
 
 /* A mask such as redact answers with null and a new mark if it cannot read a
- * value. Returns that mark's text, or else null. A view or a queue takes it as
- * the plugin's error. MAY_LJMP. */
-static struct str chain_verdict_find_withheld(const struct chain_pass *pass,
+ * value. Returns that mark's text, or else null. A view, a queue or a pipeline
+ * takes it as the plugin's error. MAY_LJMP. */
+static struct str chain_verdict_find_withheld(struct chain_pass *pass,
                                               const struct record *next)
 {
     struct plugin *plugin = pass->member->plugin;
@@ -288,7 +316,11 @@ static struct str chain_verdict_find_withheld(const struct chain_pass *pass,
                           ? reason_last_mark(next)
                           : STR_NULL;
 
-    if (!str_is_null(text) && chain_verdict_hides_failures(pass)) {
+    pass->is_withheld =
+        !str_is_null(text) &&
+        (chain_verdict_hides_failures(pass) ||
+         (pass->run->input->needs_values && chain_verdict_may_stop(pass)));
+    if (pass->is_withheld) {
         /* chain_verdict_fail() counts it for a topic's plugin. */
         pass->member->tally.withheld += pass->member->may_hide;
         plugin_refuse(plugin, pass->hook,

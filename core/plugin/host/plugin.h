@@ -103,6 +103,8 @@ struct plugin_manifest {
     enum plugin_kind kind_id;
     unsigned hooks; /* PLUGIN_BIT() of each hook that it has after init() */
     bool takes_null_values;
+    bool hides;             /* it declares that it is a mask ... */
+    bool hides_only_values; /* ... and is known to keep keys and headers */
     bool is_for_views;
     bool nests_sources;
     bool reads_only_json;

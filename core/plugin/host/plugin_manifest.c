@@ -682,7 +682,9 @@ void plugin_manifest_check_hides(lua_State *lua, struct options *options,
     if (manifest->kind_id != PLUGIN_SERIALIZER) {
         return;
     }
-    if (lua_getfield(lua, -1, "hides") == LUA_TNIL) {
+    manifest->hides_only_values = traits_of_name(manifest->name).hides;
+    manifest->hides = lua_getfield(lua, -1, "hides") != LUA_TNIL;
+    if (!manifest->hides) {
         lua_pop(lua, 1);
         return;
     }

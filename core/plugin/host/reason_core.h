@@ -9,6 +9,10 @@
 #define REASON_DECODE_FAILED   "decode failed: see `tidemark plugin errors`"
 #define REASON_ON_FETCH_FAILED "on_fetch failed: see `tidemark plugin errors`"
 
+enum {
+    REASON_LEVEL = 12
+}; /* from this feature level on, no old null is sent */
+
 /* The text of the record's last header tidemark.mark. Null: it has none. */
 struct str reason_last_mark(const struct record *record);
 /* Whether a mask has put the text of its mark in the place of the value. */

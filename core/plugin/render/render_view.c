@@ -144,6 +144,7 @@ static void view_begin(struct view_run *run)
         .last_try_offset = render->is_last_try ? render->first_offset : -1,
         .takes_zstd = render->takes_zstd};
     run->filter.source.may_stop = render->queue == NULL;
+    run->filter.source.needs_values = render->needs_values;
     if (render->queue != NULL) {
         run->filter.wanted = render->queue->wanted;
         run->filter.form = render->queue->form;

@@ -37,7 +37,8 @@ struct render_view {
     /* A disabled plugin or an overrun halts it, whatever on_fetch_error says:
      * for views, queues, pipelines and SQL. */
     bool waits_for_plugins;
-    bool takes_zstd; /* otherwise such batches are decompressed */
+    bool needs_values; /* a withheld value halts it too: for pipelines */
+    bool takes_zstd;   /* otherwise such batches are decompressed */
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
     bool takes_range;    /* the caller can send the start of the range itself */

@@ -330,6 +330,7 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
         .is_last_try = scan->overruns + 1 >= RENDER_VIEW_TRIES,
         .waits_for_plugins =
             topic_is_view(scan->view) || fetch_read_waits_for_plugins(f),
+        .needs_values = lookup_is_by_worker(f->r),
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
         .max_bytes = fetch_view_room(item),
         .whole_first = f->read_bytes == 0,

@@ -4,6 +4,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
+#include "plugin/host/reason_core.h"
 #include "plugin/lua/secret_reference.h"
 
 /* A child inherits no variables, so it gets those that its secrets name. */
@@ -214,6 +215,7 @@ struct str workers_input(struct workers_entry *entry,
         JSON_BOOL("starts_at_end", pipeline->starts_at_end),
         JSON_BOOL("may_have_older_leaders",
                   image->feature_level < STATE_SCHEMA_OF_MANIFESTS),
+        JSON_BOOL("may_get_old_nulls", image->feature_level < REASON_LEVEL),
         JSON_BOOL("has_state", pipeline_has_state(pipeline)),
         JSON_NUMBER("memory_bytes", pipeline->memory_bytes),
         JSON_NUMBER("session_ms", options->session_ms),

@@ -10,6 +10,7 @@
 #include "io/loop/cluster_time.h"
 #include "metadata/model/topic_core.h"
 #include "metadata/state/state_core.h"
+#include "plugin/host/reason_core.h"
 #include "wire/fetch.h"
 
 #include <inttypes.h>
@@ -242,9 +243,7 @@ static bool source_owes_records(const struct copied_partition *p)
 static bool source_may_send_nulls(const struct connection *source,
                                   const struct fetch_response_partition *in)
 {
-    enum { LEVEL_WITHOUT_NULLS = 12 };
-
-    return source->is_tidemark && source->known_level < LEVEL_WITHOUT_NULLS &&
+    return source->is_tidemark && source->known_level < REASON_LEVEL &&
            (in->is_rendered || source->known_level < STATE_SCHEMA_OF_STANDBYS);
 }
 

@@ -76,7 +76,7 @@ struct worker_table {
     struct lookup_table *rows; /* of a lookup */
     struct schema_lookup schemas;
     bool has_old_null; /* see reason_is_old_null() */
-    char *checkpoint; /* of the state's last record with the empty key */
+    char *checkpoint;  /* of the state's last record with the empty key */
 };
 
 /* What the clock waits for. */
@@ -190,6 +190,10 @@ MUST_USE enum err worker_script_open(struct worker *worker);
 MUST_USE enum err worker_script_record(struct worker *worker,
                                        const struct merger_input *from);
 MUST_USE enum err worker_script_due(struct worker *worker);
+/* reason_is_old_null(), but only while a leader may be that old: a producer can
+ * send such a record too. */
+bool worker_is_old_null(const struct worker *worker,
+                        const struct record *record);
 
 /* worker_source.c: prepares a receiver for all partitions, from offset 0. */
 MUST_USE enum err worker_open_receiver(struct worker *worker,

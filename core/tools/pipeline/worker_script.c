@@ -173,12 +173,19 @@ static enum err worker_add_letter(struct worker *worker,
     return err;
 }
 
-/* Leaders before 0.12 send null if a plugin fails. Those before 0.10 do not
- * add their own mark, so any last mark counts beside them. */
+bool worker_is_old_null(const struct worker *worker,
+                        const struct record *record)
+{
+    return reason_is_old_null(record) &&
+           jsontree_member(worker->input, "may_get_old_nulls")->whole != 0;
+}
+
+/* Leaders before 0.10 do not add their own mark to such a null, so any last
+ * mark counts beside them. */
 static bool worker_is_withheld(const struct worker *worker,
                                const struct record *record)
 {
-    return reason_is_old_null(record) ||
+    return worker_is_old_null(worker, record) ||
            (dlq_letter_is_withheld(record) &&
             jsontree_member(worker->input, "may_have_older_leaders")->whole !=
                 0);

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "base/units.h"
-#include "plugin/host/reason_core.h"
 #include "tools/pipeline/state_record_core.h"
 #include "wire/checkpoint_record.h"
 #include <inttypes.h>
@@ -48,7 +47,7 @@ static bool worker_take_row(void *arg, const struct receiver_record *record)
 {
     struct worker_table *table = arg;
 
-    if (reason_is_old_null(record->record)) {
+    if (worker_is_old_null(table->worker, record->record)) {
         table->has_old_null = true;
         return false;
     }
@@ -88,11 +87,12 @@ static enum err worker_table_read(struct worker_table *table)
         }
     }
     if (table->has_old_null) {
-        return why_set(&worker->why, ERR_INVALID,
-                       "a plugin of the lookup \"%.*s\" fails for a record, and "
-                       "a broker before 0.12 sends null for it: correct that "
-                       "plugin, or finish the upgrade",
-                       STR_ARG(receiver->topic));
+        return why_set(
+            &worker->why, ERR_INVALID,
+            "a plugin of the lookup \"%.*s\" fails for a record, and "
+            "a broker before 0.12 sends null for it: correct that "
+            "plugin, or finish the upgrade",
+            STR_ARG(receiver->topic));
     }
     /* Without room, the reading has ended early and must fail. */
     if (table->rows != NULL && worker_table_has_room(table)) {

@@ -1,4 +1,5 @@
 """A plugin's failure in a fetch is never a result: the reader waits."""
+import json
 import pathlib
 import subprocess
 from collections.abc import Callable
@@ -24,6 +25,12 @@ MENDED = "return { api = 1, on_fetch = function(r) return r.value:upper() end }"
 SIGNS = """return { api = 1, options = { key = { type = "secret" } },
   on_fetch = function(r) return r.value:upper() end }"""
 STOPS = "the serializer own fails at offset 1 of partition 0"
+EMAIL = """return { api = 1, on_record = function(r)
+  tm.emit { value = r:json("email") or "none" } end }"""
+FIND = """return { api = 1, on_record = function(r)
+  tm.emit { value = "found " .. tm.lookup("t", r.value) } end }"""
+BARE = """return { api = 1, %s = function(r)
+  return { value = r.value, headers = {} } end }"""
 
 
 def topics(serializers: str, config: str = "") -> str:
@@ -36,6 +43,17 @@ def topics(serializers: str, config: str = "") -> str:
 def put(site: Site, *pairs: tuple[str, str | None], partition: int = 0) -> None:
     site.send("t", *({"key": key, "value": value} for key, value in pairs),
               partition=partition)
+
+
+def put_unreadable(site: Site) -> None:
+    """Stores three records, of which `redact` cannot read the second."""
+    site.apply(topics(""))
+    put(site, ("a", '{"email":1}'), ("b", NAN), ("c", '{"email":3}'))
+
+
+def read_all(site: Site, topic: str) -> list[dict[str, object]]:
+    return [json.loads(line) for line in
+            site.run("consume", topic, "--to", "end", "--json").splitlines()]
 
 
 def await_problem(site: Site, words: str) -> None:
@@ -126,8 +144,7 @@ def test_pipelines_mirrors_and_sql_copy_no_failure(
     for pair in ("a", "a"), ("b", "error"), ("a", None):
         put(site, pair)
     site.send("src", "b")
-    site.apply(config, find="""return { api = 1, on_record = function(r)
-      tm.emit { value = "found " .. tm.lookup("t", r.value) } end }""")
+    site.apply(config, find=FIND)
     copy = Site(tmp_path / "copy", start_broker, setting(site.bootstrap, '"t"'))
     copy.mirrored("t", "policy")
     assert seen(copy) == [(0, "A")]
@@ -165,6 +182,110 @@ def test_an_old_value_that_redact_cannot_read_is_not_a_tombstone(
     told += site.run("doctor", code=1) + first.decode()
     assert "redact has withheld values" in told and "secret" not in told
     assert "works; has withheld" in site.run("plugin", "list")
+
+
+@pytest.mark.parametrize("reader,word,wanted", [
+    ('from = "t"', "stop", ['{"email":"***"}']),
+    ('from = "t", processor = "email"', "pass", ["***"]),
+    ('from = "src", lookup = { "t" }, processor = "find"', "stop", [])])
+def test_a_pipeline_waits_at_a_withheld_value(
+        site: Site, reader: str, word: str, wanted: list[str]) -> None:
+    put_unreadable(site)
+    site.send("src", "b")
+    site.apply(topics(f'{REDACT[:-2]}, on_fetch_error = "{word}" }}')
+               + f'pipelines = {{ p = {{ {reader}, to = "out" }} }}',
+               email=EMAIL, find=FIND)
+    await_problem(site, "the serializer redact fails at offset 1")
+    assert site.values("out", len(wanted)) == wanted
+    until(lambda: "cannot redact the value" in site.run("plugin", "errors"))
+    assert len(site.values("t")) == 3
+
+
+def test_a_pipeline_skips_a_withheld_value_through_a_view(site: Site) -> None:
+    put_unreadable(site)
+    site.apply(topics(REDACT) + """
+      views = { v = { from = "t", on_error = "skip" } }
+      pipelines = { p = { from = "v", to = "out", processor = "email" } }""",
+               email=EMAIL)
+    assert site.values("out", 2) == ["***", "***"]
+
+
+def test_the_trial_of_a_pipeline_gets_no_withheld_value(site: Site) -> None:
+    put_unreadable(site)
+    told = site.apply(topics(REDACT) + """pipelines = {
+      p = { from = "t", to = "out", processor = "email" } }""",
+                      email=EMAIL.replace('"none"', "error()"))
+    assert "redact would withhold 1" in told and "1 to out" in told
+    assert "the processor fails" not in told
+
+
+def test_sql_and_mirrors_do_not_hide_a_withheld_value(
+        site: Site, tmp_path: pathlib.Path,
+        start_broker: Callable[..., object]) -> None:
+    site.apply(topics(""))
+    put(site, ("b", NAN))
+    site.apply(topics(REDACT))
+    assert "is not JSON" in site.run(
+        "sql", "select decoded ->> 'email' from records where topic = 't'",
+        code=1)
+    copy = Site(tmp_path / "copy", start_broker, setting(site.bootstrap, '"t"'))
+    until(lambda: "mask" in copy.run("cluster", "status"))
+    told = copy.run("mirror", "promote", "old", "--yes", code=1)
+    assert "mask" in told and "--force" in told
+
+
+@pytest.mark.parametrize("value", ["cannot redact the value: not JSON", None])
+def test_a_forged_mark_stops_no_pipeline(site: Site, value: str | None) -> None:
+    site.apply(topics("") + """pipelines = {
+      copy = { from = "t", to = "out" },
+      p = { from = "src", to = "out", lookup = { "t" }, processor = "find" }
+    }""", find=FIND)
+    site.send("t", {"key": "a", "value": value, "headers": {
+        "tidemark.mark": "cannot redact the value: not JSON"}}, partition=0)
+    put(site, ("b", "b"))
+    assert site.values("out", 2) == [value, "b"]
+    site.send("src", "b")
+    assert "found b" in site.values("out", 3)
+
+
+@pytest.mark.parametrize("hook,of_topic,of_view,keeps", [
+    ("hides = true, on_fetch", '"own"', "", False),
+    ("hides = true, on_produce", '"own"', "", False),
+    ("on_fetch", "", '"own"', False),
+    ("on_fetch", REDACT, REDACT, True),
+    ("on_produce", '"own", { "redact", mask = { "email" } }', "", True)])
+def test_a_tombstone_has_no_header_that_a_mask_may_hide(
+        site: Site, hook: str, of_topic: str, of_view: str,
+        keeps: bool) -> None:
+    site.apply(topics(of_topic) + f"""views = {{
+      v = {{ from = "t", serializers = {{ {of_view} }} }} }}""",
+               own=BARE % hook)
+    site.send("t", {"key": "a", "value": None, "headers": {
+        "ssn": "123", "__key_schema_id": "id"}}, partition=0)
+    for name in ["v", "t"] if of_topic else ["v"]:
+        [row] = read_all(site, name)
+        assert (row["key"], row["value"]) == ("a", None)
+        assert ("ssn" in str(row), "__key_schema_id" in str(row)) == (
+            keeps, True)
+
+
+def test_a_mask_that_changes_keys_stores_no_plain_key(site: Site) -> None:
+    site.apply(topics('{ "own", allow_key_change = true }'),
+               own="""return { api = 1, hides = true, on_produce = function(r)
+                 return { key = r.key:reverse(), value = r.value } end }""")
+    assert "null_values = true" in site.run(
+        "produce", "t", "--records", code=1,
+        data='{"key":"secret","value":null}\n')
+    assert site.values("t") == []
+
+
+def test_a_change_of_on_fetch_error_has_the_words_of_the_file(
+        site: Site) -> None:
+    site.apply(topics('"own"'), own=MENDED)
+    assert "on_fetch_error stop -> mark" in site.apply(
+        topics('{ "own", on_fetch_error = "mark" }'))
+    assert "on_fetch_error mark -> stop" in site.apply(topics('"own"'))
+    assert "on_fetch_error=stop" in site.run("plugin", "history", "own")
 
 
 @pytest.mark.parametrize("client", [clients.CONFLUENT])

@@ -350,6 +350,15 @@ static void a_tombstone_passes_only_rules_that_need_its_value(void **state)
     }
 }
 
+static void a_later_mask_leaves_only_the_mark_of_a_withheld_value(void **state)
+{
+    (void)state;
+    add("hides = true," FETCH("return { value = r.value, headers = {} }"));
+    add(FETCH("return { value = tm.NULL,"
+              "headers = { { 'ssn', '1' }, { 'tidemark.mark', 'why' } } }"));
+    assert_string_equal(fetch("a"), "why+");
+}
+
 static void a_compacted_batch_keeps_its_offsets(void **state)
 {
     (void)state;
@@ -405,6 +414,9 @@ int main(void)
             a_reader_stops_before_a_failure_at_its_offset, reset, reset),
         cmocka_unit_test_setup_teardown(
             a_tombstone_passes_only_rules_that_need_its_value, reset, reset),
+        cmocka_unit_test_setup_teardown(
+            a_later_mask_leaves_only_the_mark_of_a_withheld_value, reset,
+            reset),
         cmocka_unit_test_setup_teardown(a_compacted_batch_keeps_its_offsets,
                                         reset, reset),
         cmocka_unit_test_setup_teardown(a_wrong_manifest_is_refused, reset,
