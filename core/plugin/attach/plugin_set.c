@@ -222,7 +222,8 @@ static struct plugin_set *
 plugin_set_pick_masks(const struct plugin_set_load *load,
                       const struct lineup *origin)
 {
-    struct attachment items[LINEUP_SERIALIZERS_MAX];
+    struct attachment *items =
+        mem_alloc(LINEUP_SERIALIZERS_MAX * sizeof(*items));
     struct lineup masks = {.topic = origin->topic, .items = items};
     bool is_changed = false;
     bool follows_change = false;
@@ -242,10 +243,11 @@ plugin_set_pick_masks(const struct plugin_set_load *load,
             follows_change |= is_changed;
         }
     }
-    if (masks.count == 0) {
+    lineup = masks.count == 0 ? NULL : lineup_new(&masks);
+    mem_free(items);
+    if (lineup == NULL) {
         return NULL;
     }
-    lineup = lineup_new(&masks);
     set = plugin_set_new(load->topic->id, lineup);
     set->partitions = load->topic->partitions_count;
     /* Each on_fetch() follows every on_produce(). */
