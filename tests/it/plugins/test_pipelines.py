@@ -355,7 +355,8 @@ def test_a_failed_call_leaves_no_trace(op, on_error):
         assert "p" in op.run("dlq", "list").split()
         assert "not a number" in op.run("dlq", "reasons", "p")
         assert "on_record" in op.run("dlq", "show", "p", "--json")
-        assert "topic delete p.state" in op.run("dlq", "replay", "p", code=1)
+        assert "group reset tidemark.pipeline.p --to first" in op.run(
+            "dlq", "replay", "p", code=1)
 
 
 def test_a_script_may_return_a_dead_letter_under_any_policy(op):

@@ -88,7 +88,8 @@ def test_dead_letters_are_read_only_with_their_exact_name(site):
         write(shop, "notes", b"bad")
         assert read(shop, "notes.dlq") == 29
         acls.create(boss, acl("shop", READ, "notes.dlq"))
-        assert read(shop, "notes.dlq") == ["bad to User:shop[]"]
+        assert read(shop, "notes.dlq") == [
+            "withheld: serializers may hide a part of this letter"]
         assert b"tidemark.dlq.principal" + records.field(b"User:shop") in (
             calls.fetch(shop, "notes.dlq")["Records"])
 
