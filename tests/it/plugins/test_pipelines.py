@@ -280,7 +280,8 @@ def test_slips_get_a_hint(op):
     op.send("src", "v")
     op.read("out", 1)
     until(lambda: "record.timestamp + 60000" in op.broker.log())
-    assert "keeps the state" in op.apply(config("processor = 'dedup'"))
+    with pytest.raises(AssertionError, match="its state was built by"):
+        op.apply(config("processor = 'dedup'"))
     assert "it stays until you write" in op.apply(config(None))
     with pytest.raises(AssertionError, match="on_record, on_due"):
         op.apply(config(), s="return { api = 1, process = function() end }")
