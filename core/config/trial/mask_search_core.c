@@ -4,8 +4,6 @@
 
 #include "base/jsonscan.h"
 
-#include <ctype.h>
-
 enum {
     SEARCH_PATH_BYTES = 256, /* longer paths are not compared */
     SEARCH_LONG_NAME = 8,    /* from so many letters on, two may be wrong */
@@ -55,8 +53,10 @@ static struct str search_fold(struct str name, char out[SEARCH_PATH_BYTES])
     size_t count = 0;
 
     for (size_t i = 0; i < name.len && count < SEARCH_PATH_BYTES; i++) {
-        if (name.ptr[i] != '_' && name.ptr[i] != '-' && name.ptr[i] != ' ') {
-            out[count++] = (char)tolower((unsigned char)name.ptr[i]);
+        char c = name.ptr[i];
+
+        if (c != '_' && c != '-' && c != ' ') {
+            out[count++] = (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
         }
     }
     return str_sub(out, count);
