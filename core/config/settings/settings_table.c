@@ -892,7 +892,7 @@ const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
               "Up to 8 compacted topics that the processor reads with "
               "tm.lookup. They are held in memory."),
     [PIPELINE_FIELD_OPEN] =
-        TEXTS("open", "{ \"totals\" }",
+        TEXTS("open", "{ \"large\" }",
               "Targets whose readers may see all that the pipeline writes. If "
               "a mask exempts the pipeline, each other target needs a mask."),
     [PIPELINE_FIELD_START] = WORD(

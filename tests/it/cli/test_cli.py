@@ -19,8 +19,11 @@ def cli(bootstrap):
     return Cli(bootstrap)
 
 
-def made(cli, topic, partitions=1):
-    cli.run("topic", "create", topic, "--partitions", str(partitions))
+FOR_EVER = "--config", "retention.ms=-1"
+
+
+def made(cli, topic, partitions=1, *flags):
+    cli.run("topic", "create", topic, "--partitions", str(partitions), *flags)
     return topic
 
 
@@ -152,7 +155,7 @@ def test_a_terminal_is_asked_before_records_go(cli, topic, said, code):
 
 
 def test_records_are_trimmed_by_offset_and_by_time(cli, topic):
-    made(cli, topic, 2)
+    made(cli, topic, 2, *FOR_EVER)
     for partition in "0", "1":
         cli.run("produce", topic, "--records", "--partition", partition,
                 given="".join(json.dumps({
@@ -530,8 +533,8 @@ def test_json_copies_a_topic_as_it_is(cli, topic):
     data = (None, b"", b"text", b"\x00", b"\xff\xfe", b"a\r\nb\n",
             b"\xef\xbb\xbfx", "\u00e4\U0001f30a\"\\".encode())
     copy = f"{topic}-copy"
-    made(cli, topic, 3)
-    made(cli, copy, 3)
+    made(cli, topic, 3, *FOR_EVER)
+    made(cli, copy, 3, *FOR_EVER)
     cli.run("produce", topic, "--records", given="\n".join(
         record(k, v, (b"h", v), (b"h", k), (b"", b""), (b"\xff", None))
         for k in data for v in data))

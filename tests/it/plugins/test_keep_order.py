@@ -307,8 +307,8 @@ def test_serializers_wait_only_if_they_can_change_the_input(site, raw, topic):
     reader = Reader(raw, topic, topic)
     reader.commit(0)
     site.apply(fixed(topic, 0, more="serializers = { 'shows' }"))
-    with applying(site, fixed(topic, 0,
-                              more="serializers = { 'upper' }")) as change:
+    with applying(site, fixed(topic, 0, more="serializers = { 'upper' }"),
+                  "--allow-reveal") as change:
         barrier(site, topic, "rehearse", [topic])
         reader.commit(1)
         change.end()

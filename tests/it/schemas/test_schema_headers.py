@@ -269,7 +269,7 @@ def test_the_plan_knows_the_format_of_a_copy(one, topic):
     assert "warning" not in one.op.apply(config)
 
 
-def test_the_plan_finds_a_masked_field_in_a_key(one, topic):
+def test_the_plan_refuses_an_exempt_pipeline_with_an_open_target(one, topic):
     one.declare(topic, """{ "redact", mask = { "email" }, on = "fetch",
       except = { "User:tidemark.pipeline.leak" } }""")
     send(one, topic, ADA_AVRO, one.user)
@@ -277,8 +277,7 @@ def test_the_plan_finds_a_masked_field_in_a_key(one, topic):
       tm.emit { key = record:json().email, value = "x" } end }""")
     one.config(f"""topics = {{ leaked = {{}} }} pipelines = {{
       leak = {{ from = "{topic}", to = "leaked", processor = "leak" }} }}""")
-    assert f'masked "email" of {topic} into the key' in one.run(
-        "plan", code=2)[0]
+    assert f'masked "email" of {topic} unmasked' in one.run("plan", code=1)[0]
 
 
 def test_an_upgrade_moves_no_key_and_widens_no_view(tmp_path, start_broker):

@@ -194,9 +194,7 @@ def test_a_plan_counts_the_records_in_the_store(site):
         told = run(site, "topic", *words, "--dry-run")
         assert f"delete {count} records" in told and "keep_deleted" in told
     declare(site, TIERED, f"serializers = {{ {MASK} }}")
-    told = warnings(site)
-    assert "the store gets the records of t unmasked" in told
-    assert "the trial skips 30 records" in told
+    assert "the trial skips 30 records" in warnings(site)
 
 
 def test_switching_off_is_a_deletion(site):
@@ -216,13 +214,13 @@ def test_switching_off_is_a_deletion(site):
     until(lambda: calls.look_up(site.raw, "t", -2)[0] == 20)
 
 
-def test_switching_on_warns_of_the_backup(site):
+def test_switching_on_needs_no_flag(site):
     declare(site, "")
     site.apply()
     declare(site, ON)
-    assert "next backup" in rows(site)[0]["warnings"][0]
-    assert "next backup" in run(site, "topic", "alter", "t", "--dry-run",
-                                "--config", "remote.storage.enable=true")
+    assert "warnings" not in rows(site)[0]
+    assert "warning" not in run(site, "topic", "alter", "t", "--config",
+                                "remote.storage.enable=true")
 
 
 def test_a_brokers_own_file_never_switches_off(tmp_path, start_broker):
