@@ -87,7 +87,7 @@ def test_a_trim_names_the_position_that_frees_the_disk(node, volume, but):
 
 @pytest.mark.parametrize("but", [2 << 20, 0])
 @pytest.mark.parametrize("words", [
-    "delete t --yes", "alter t --config retention.ms=1m"])
+    "delete t --yes", "alter t --config retention.ms=1m --allow-delete"])
 def test_a_remedy_frees_what_it_says(node, volume, words, but):
     start(node, volume)
     write_six_days(node)

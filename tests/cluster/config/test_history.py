@@ -20,7 +20,7 @@ def test_a_new_replication_factor_is_in_the_history(
         config.write_text("topics = {\n t = { partitions = 2, "
                           f"replication_factor = {factor} }} }}")
         cluster[1].cli("apply", "--config", config, "--data", cluster[1].data,
-                       "--yes")
+                       "--yes", "--allow-delete")
     for node in cluster:
         until("the broker has the row", lambda node=node: factors(node))
         assert factors(node) == [("3", "2", "config.lua", 2, 1)]

@@ -23,8 +23,8 @@ def wait_first_segments(nodes, base):
 
 
 def alter(node, config):
-    node.cli("topic", "alter", "t", "--config", config, "--server",
-             node.bootstrap)
+    node.cli("topic", "alter", "t", "--config", config, "--allow-delete",
+             "--server", node.bootstrap)
 
 
 def test_retention_goes_on_while_a_broker_is_down(new_cluster):

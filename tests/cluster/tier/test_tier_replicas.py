@@ -285,6 +285,6 @@ def test_switching_off_trims_to_the_start_of_that_leader(tiered, store):
              "--config", "remote.storage.enable=false",
              "--config", "remote.log.delete.on.disable=true")
     assert "delete 200 records" in tiered[2].cli(*words, "--dry-run").stderr
-    tiered[2].cli(*words, "--yes")
+    tiered[2].cli(*words, "--allow-delete")
     tiered.wait_in_sync("t")
     assert tiered.read("t", offset=200) == numbered(220)[200:]
