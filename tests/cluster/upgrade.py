@@ -926,7 +926,8 @@ def test_a_released_partitioner_and_view_keep_their_fields(new_cluster,
 
 UNSAFE = """topics = {
   picky = { partitions = 2, partitioner = "picky" },
-  tenants = { partitions = 4, partitioner = { "tenant", pinned = { a = { 0 } } } },
+  tenants = { partitions = 4,
+    partitioner = { "tenant", pinned = { a = { 0 } } } },
   fields = { partitions = 4, partitioner = { "by-field", field = "id" } },
   people = { serializers = { { "redact", mask = { "email" }, on = "fetch",
     except = { "User:tidemark.pipeline.copy" } } } },

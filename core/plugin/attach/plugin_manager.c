@@ -214,7 +214,7 @@ manager_find_origins(const struct plugin_manager *manager,
                      const struct topic *topic)
 {
     const struct state *state = controller_state(manager->options.controller);
-    struct str name = manager_holds_letters(topic)
+    struct str name = topic != NULL && !topic->is_lanes
                           ? topic_name_without_dlq(topic->name)
                           : STR_NULL;
     struct plugin_set_origins origins = {0};

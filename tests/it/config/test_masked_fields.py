@@ -111,7 +111,7 @@ def test_a_partitioner_may_not_get_its_field_masked(op):
 
 def test_a_masked_field_becomes_a_key_only_in_an_open_target(op):
     source = masked("patient", exempt=EXEMPT)
-    refusal = 'the masked "patient" of a unmasked, and makes that the key in out'
+    refusal = 'masked "patient" of a unmasked, and makes that the key in out'
     assert refusal in plan(op, config(a=source), 1)
     assert refusal in plan(
         op, config("{ 'window', by = 'patient' }", a=source, sources="'a'"), 1)

@@ -110,9 +110,9 @@ def test_an_edit_takes_effect_and_removed_plugins_are_logged(own, how):
     own.apply_elsewhere()
     own.config(OWN + """
         topics.a.partitioner = { 'first', on_error = 'reject' }
-        topics.js.serializers = { { 'check', on_error = 'drop' }, %s }
+        topics.js.serializers = { { 'check', on_error = 'drop' }, MASK }
         topics.old.partitions = 2
-        groups.g = nil""" % MASK)
+        groups.g = nil""".replace("MASK", MASK))
     told = own.read_again(how)
     assert own.stored() == [("a", "first"), ("b", "first"), ("js", "check"),
                             ("js", "redact"), ("old", "check"),

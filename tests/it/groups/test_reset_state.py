@@ -10,7 +10,8 @@ from waiting import until
 
 pytestmark = pytest.mark.ours
 
-CONFIG = """topics = { a = { partitions = 1 }, b = { partitions = 1 }, out = {} }
+CONFIG = """topics = { a = { partitions = 1 }, b = { partitions = 1 },
+                     out = {} }
 pipelines = { p = { from = { "a", "b" }, to = "out", processor = "sum",
                     paused = %s } }"""
 

@@ -261,7 +261,8 @@ def test_the_letters_of_letters_get_a_later_mask(
     def apply(*masks: str, of_letters: str = "") -> None:
         site.config(declaration(topic, *masks) + f"""
           topics["{topic}.dlq"] = {{ serializers = {{ {of_letters} }} }}
-          groups = {{ ["{topic}"] = {{ queue = {{ start = "earliest" }} }} }}""")
+          groups = {{
+            ["{topic}"] = {{ queue = {{ start = "earliest" }} }} }}""")
         site.run("apply", "--yes", "--allow-reveal")
 
     letters = f"{topic}.dlq"

@@ -91,7 +91,8 @@ def test_the_life_of_a_view(site, start_broker):
     changed, *warnings, total = site.plan(second, "--allow-reveal")
     assert changed.startswith(
         '~ view orders.eu  where value.country ["DE"] -> not set, select not '
-        'set -> ["email"], tombstones false -> true, serializers none -> redact')
+        'set -> ["email"], tombstones false -> true, '
+        'serializers none -> redact')
     assert ("shows 2 of the last 3 records; warning: a plugin or select fails "
             "for 1") in changed
     assert len(warnings) == 2
