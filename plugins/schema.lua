@@ -91,7 +91,7 @@ return {
     local key = key_subjects and record.key
     local why = key_subjects and key and check_bytes(record, key, key_subjects)
     if why then return tm.reject("key: " .. why) end
-    why = check_bytes(record, value, value_subjects)
+    why = check_bytes(record, value --[[@as string]], value_subjects)
     if why then return tm.reject("value: " .. why) end
   end,
 }
