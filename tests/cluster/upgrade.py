@@ -872,7 +872,7 @@ def test_waiting_rows_and_windows_survive_an_upgrade(new_cluster, tmp_path):
     send("a", 1, 2)
     send("a", 3, is_avro=False)
     restart(PROGRAM)
-    assert "pipeline p" in op.apply(config % "1h")
+    assert ("pipeline p" in op.apply(config % "1h")) == (OLD < 11)
     send("b", 1, 3)
     send("a", 4, 5, 2, 3)
     restart(RELEASED)

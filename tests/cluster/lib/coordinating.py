@@ -35,6 +35,7 @@ def with_plugin(new_cluster, name, **settings):
     cluster = new_cluster(
         config=f'groups = {{ g = {{ assignor = "{name}" }} }}', **settings)
     shutil.copy(ROOT / f"plugins/{name}.lua", cluster.plugins)
+    shutil.copytree(ROOT / "plugins/lib", cluster.plugins / "lib")
     return cluster
 
 
