@@ -915,13 +915,12 @@ def test_a_released_partitioner_and_view_keep_their_fields(new_cluster,
         '{"a.b":"x"}': 3, '{"a":{"b":"x"}}': 2}
     assert op.values("v") == ['{"a":{"b":"x"}}']
     assert op.run("doctor").count("misses fields") == 2
-    # The shipped plugin has new code, which alone switches nothing.
-    assert "would go to another partition" not in op.run("apply", "--yes")
+    # The plugin has a new version, and the view a new on_error.
+    told = op.run("apply", "--yes", code=1)
+    assert "would go to another partition" in told and "--allow-reveal" in told
     assert op.run("doctor").count("misses fields") == 2
-    config = tmp_path / "config.lua"
-    assert "would go to another partition" in op.apply(
-        config.read_text().replace('"a.b"', """'"a.b"'"""))
-    assert op.run("doctor").count("misses fields") == 1
+    op.run("apply", "--yes", "--allow-reveal")
+    assert "misses fields" not in op.run("doctor")
 
 
 UNSAFE = """topics = {

@@ -19,6 +19,7 @@ struct matches_chain {
 };
 
 struct matches_job {
+    bool compares_legacy; /* for `doctor`, or because the plan ends it */
     struct look_sample sample;
     struct topic_view view;
     struct matches_chain source;
@@ -174,6 +175,7 @@ static bool matches_differs_as_legacy(struct render_filter filter,
 
     filter.view = &view;
     filter.own.members_count = 0; /* they may vary */
+    topic_view_set_legacy_fields(&view, true);
     if (render_filter(&filter, batch, header, arena, &old) != ERR_NONE) {
         return false;
     }
@@ -212,8 +214,7 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
         }
         matches_find_paths(job, &filter.source, &header, batch, filtered.batch);
         job->out->differs_as_legacy |=
-            job->view.has_legacy_fields &&
-            job->sample.look->watch_paths != NULL &&
+            job->compares_legacy &&
             matches_differs_as_legacy(filter, &header, batch, &arena);
         if (filtered.halt != CHAIN_HALT_NONE) {
             job->sample.is_over = true;
@@ -264,6 +265,7 @@ void plan_matches_count(const struct plan_look *look,
                         const struct look_topic *used, size_t views,
                         struct plan_item *item, struct arena *arena)
 {
+    const struct topic *now = topics_find(&look->state.topics, item->name);
     struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
     struct matches_job job = {.sample = plan_sample_begin(look, used),
                               .view = *item->view.wanted->view,
@@ -272,11 +274,19 @@ void plan_matches_count(const struct plan_look *look,
 
     topic_view_set_legacy_fields(&job.view,
                                  matches_has_legacy_fields(look, item));
+    job.compares_legacy = job.view.has_legacy_fields
+                              ? look->watch_paths != NULL
+                              : now != NULL && now->has_legacy_fields;
     job.view.stops_on_error = false; /* so that all failures are counted */
     out->unknown = matches_refusal(caller, look, item, arena);
     if (str_is_null(out->unknown) && job.sample.records > 0 &&
         matches_open_source(&job, arena) && matches_open_own(&job, item)) {
         plan_sample_read(&job.sample, views, matches_take_batch, &job);
+        if (out->differs_as_legacy && !job.view.has_legacy_fields &&
+            item->reveals.len == 0) {
+            item->reveals = STR_LIT("it begins to find names with dots and "
+                                    "schemas in headers, so it may show more");
+        }
     }
     if (job.sample.why.text[0] != '\0') {
         out->unknown = arena_printf(arena, "a plugin does not run here: %s",
