@@ -507,6 +507,13 @@ class Run:
 
     def promote_standby(self):
         standby, promote = self.standby, ("mirror", "promote", "old")
+        rule = self.changer.observe()
+        assert rule, "the rule of the carts is not known"
+        path = standby.cluster[1].folder / "last-rule.lua"
+        path.write_text(
+            "topics = {}\n" + rule.declaration(chaos_topics.CARTS.name))
+        self.wait_standby("it has the source's partitioner", lambda: (
+            standby.succeeds("apply", "--yes", "--config", path)))
         self.wait_standby("the drill passes",
                           lambda: standby.succeeds(*promote, "--dry-run"))
         self.wait_standby("it has caught up", standby.has_caught_up)

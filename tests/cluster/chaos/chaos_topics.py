@@ -191,5 +191,6 @@ def grown_partitions(cluster):
 def write_plugins(folder):
     for name in "msgpack", "by-key", ASSIGNOR:
         shutil.copy(ROOT / f"plugins/{name}.lua", folder)
+    shutil.copytree(ROOT / "plugins/lib", folder / "lib", dirs_exist_ok=True)
     for name, text in PLUGINS.items():
         (folder / f"{name}.lua").write_text(text + "\n")
