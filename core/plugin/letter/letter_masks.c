@@ -182,7 +182,7 @@ letter_masks_call(struct letter_masks *masks, int32_t at, enum plugin_hook hook,
                                 .record_bytes_max = LETTER_MASKS_BYTES_MAX,
                                 .bytes_max = LETTER_MASKS_BYTES_MAX};
     struct batch_builder builder;
-    struct chain_result result;
+    struct chain_result result = {0};
     struct record_iter iter;
     struct record changed;
     struct str batch;
