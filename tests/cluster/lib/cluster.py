@@ -243,6 +243,15 @@ class Cluster:
         return self.at_leader(topic, index, lambda c: calls.produce(
             c, topic, data, partition=index))["BaseOffset"]
 
+    def wait_settled(self, topic, index=0):
+        """Until the leader has committed all that it had at its election. With
+        too small an ISR, a read may end at an older high watermark before."""
+        self.at_leader(topic, index, lambda c: c.call(
+            "ListOffsets", 5, ReplicaId=-1, Topics=[{
+                "Name": topic, "Partitions": [{
+                    "PartitionIndex": index, "CurrentLeaderEpoch": -1,
+                    "Timestamp": -1}]}])["Topics"][0]["Partitions"][0])
+
     def read(self, topic, index=0, offset=0):
         """(offset, value) of all records up to the high watermark."""
         found = []

@@ -145,6 +145,7 @@ class Acknowledged:
     def check(self, cluster):
         for partition, values in self.values.items():
             start = START if partition[0] == "plain" else 0
+            cluster.wait_settled(*partition)
             found = cluster.read(*partition, start)
             wanted = list(enumerate(values))[start:]
             if partition[0] == "table":  # the last value of each key remains

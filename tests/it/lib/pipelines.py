@@ -68,20 +68,23 @@ class Operator:
     def values(self, topic, count=0):
         return [row["value"] for row in self.read(topic, count)]
 
-    def status(self, name="p", **wanted):
-        """The pipeline's row in SQL, once it has these values."""
+    def status(self, name="p", says="", **wanted):
+        """The pipeline's row in SQL, once it has these values, and its error
+        has the words `says`."""
         row = {}
 
         def matches():
             for found in self.rows(
                     "sql", f"select * from pipelines where name = '{name}'"):
                 row.update(found)
-            return row and wanted.items() <= row.items()
+            return (row and wanted.items() <= row.items()
+                    and says in (row["error"] or ""))
 
         try:
             until(matches)
         except AssertionError:
-            raise AssertionError(f"expected {wanted}, got {row}") from None
+            raise AssertionError(
+                f"expected {wanted} {says!r}, got {row}") from None
         return row
 
     def pid(self, but=None):

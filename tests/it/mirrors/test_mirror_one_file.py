@@ -80,7 +80,7 @@ def check_counts(site, total):
 def move(old, new, total):
     """Promotes `new`, which mirrors `old` and has 10 waiting jobs."""
     await_copied(new, "orders", "counts", "count.state", "orders.dlq")
-    assert "promote old" in new.status("count", state="waiting")["error"]
+    new.status("count", state="waiting", says="promote old")
     old.status("count", state="running", lag=0)
     said = new.run("mirror", "promote", "old", "--yes")
     assert 'Pipeline "count" is running.' in said
@@ -315,7 +315,7 @@ def test_a_new_pipeline_waits_for_the_answer_of_the_source(
     main.broker.stop()
     standby = site_with(tmp_path / "standby", start_broker, "")
     standby.reload(SUMS + setting(main.bootstrap))
-    assert "until the source says" in standby.status(state="waiting")["error"]
+    standby.status(state="waiting", says="until the source says")
     main.broker.restart()
     standby.check_sums(1, keys=1)
 
@@ -407,7 +407,7 @@ def test_a_changed_mirror_comes_before_a_new_pipeline(tmp_path, start_broker):
     assert "put `mirrors` in force first" in standby.run(
         "apply", "--yes", code=1)
     standby.reload(wider)
-    assert "until the source says" in standby.status(state="waiting")["error"]
+    standby.status(state="waiting", says="until the source says")
     main.broker.restart()
     await_copied(standby, "out")
 
@@ -431,7 +431,7 @@ def test_a_waiting_pipeline_says_that_its_source_is_deleted(
     await_copied(standby, "src", "out", "p.state")
     main.broker.stop()
     standby.run("topic", "delete", "src", "--yes")
-    until(lambda: "source does not exist" in str(standby.status()["error"]))
+    standby.status(says="source does not exist")
     assert "pipelines" in standby.run("export")
 
 

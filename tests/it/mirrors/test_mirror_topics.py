@@ -219,7 +219,7 @@ def test_a_move_with_an_exported_config(tmp_path, start_broker):
         topics = { a = { serializers = { "pass" } }, b = {} }
         pipelines = { q = { from = "b", to = "a" } }""")
     site.broker.restart()
-    assert REMEDY in site.status("q", state="waiting")["error"]
+    site.status("q", state="waiting", says=REMEDY)
     site.reload(setting(source.bootstrap, '"b*"'))
     site.mirrored("a", "paused")
     site.reload(setting(site.bootstrap))
