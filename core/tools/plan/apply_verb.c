@@ -286,10 +286,22 @@ static int apply_end(const struct apply *apply, struct arena *arena)
     return ARGS_FAILED;
 }
 
-/* policy_order_core.h says which changes of security come before the topics. */
-static int apply_run(const char *folder, const struct plan *plan,
-                     struct apply *apply, const struct args *args)
+/* The first apply after an upgrade brings the rules that could stop a client.
+ * A broker of an earlier version has none that wait. */
+static void apply_note(struct cli *cli, const char *folder)
 {
+    enum err err = ask(folder, STR_LIT("{\"verb\":\"cluster.note_apply\"}"),
+                       NULL, NULL, &cli->why);
+
+    cli_check(cli, err == ERR_UNKNOWN_VERB ? ERR_NONE : err);
+}
+
+/* policy_order_core.h says which changes of security come before the topics.
+ * The others are the last request, because they may lock the caller out. */
+static int apply_run(struct cli *cli, const char *folder,
+                     const struct plan *plan, struct apply *apply)
+{
+    const struct args *args = cli->args;
     struct arena *arena = args->arena;
     struct apply_send send = {.folder = folder,
                               .plan = plan,
@@ -327,6 +339,9 @@ static int apply_run(const char *folder, const struct plan *plan,
         struct policy_plan rest = apply_withhold(apply, &late, arena);
 
         apply_alerts(folder, &plan->alerts, apply);
+        if (apply->done + policy_count_changes(&late) == apply->count) {
+            apply_note(cli, folder);
+        }
         apply_policy(folder, &rest, apply);
     }
     plan_unapplied_clear(&apply->unapplied);
@@ -411,19 +426,6 @@ static void apply_check_blocked(struct cli *cli, const struct plan *plan)
     }
 }
 
-/* The first apply after an upgrade brings the rules that could stop a client.
- * A broker of an earlier version has none that wait. */
-static void apply_note(struct cli *cli, const char *place)
-{
-    enum err err =
-        cli_is_ok(cli)
-            ? ask(place, STR_LIT("{\"verb\":\"cluster.note_apply\"}"), NULL,
-                  NULL, &cli->why)
-            : ERR_NONE;
-
-    cli_check(cli, err == ERR_UNKNOWN_VERB ? ERR_NONE : err);
-}
-
 static void apply_planned(struct cli *cli, const struct planned *planned)
 {
     struct apply apply = {.count = apply_count(planned->plan),
@@ -443,11 +445,11 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
     }
     if (apply.count == 0) {
         apply_policy(planned->folder, &planned->plan->policy, &apply);
+        apply_note(cli, planned->folder);
     } else if (apply_agree(cli, planned, &apply)) {
-        cli_take_code(
-            cli, apply_run(planned->folder, planned->plan, &apply, cli->args));
+        cli_take_code(cli,
+                      apply_run(cli, planned->folder, planned->plan, &apply));
     }
-    apply_note(cli, planned->folder);
     apply_check_blocked(cli, planned->plan);
 }
 
@@ -475,11 +477,11 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
         return;
     }
     if (apply.count > 0) {
-        cli_take_code(cli, apply_run(cli->place, &file->plan, &apply, args));
+        cli_take_code(cli, apply_run(cli, cli->place, &file->plan, &apply));
     } else {
         apply_policy(cli->place, &file->plan.policy, &apply);
+        apply_note(cli, cli->place);
     }
-    apply_note(cli, cli->place);
     apply_check_blocked(cli, &file->plan);
 }
 

@@ -365,7 +365,6 @@ def test_apply_from_another_machine(site):
     assert "this locks you out" in s.remote("plan", code=2)
 
 
-@pytest.mark.slow
 def test_a_caller_changes_its_own_password(site):
     s = site(security(acls=[ALTER]))
     ci = s.add_runner()
