@@ -304,6 +304,9 @@ def test_dlq_replay_names_its_missing_right(secure, tmp_path):
         secure, "support", "dlq", "replay", "d", code=1)
     secure.run("acl", "allow", "User:support", "describe_configs",
                "--topic", "d")
+    assert 'needs write on topic "d.dlq"' in remote(
+        secure, "support", "dlq", "replay", "d", code=1)
+    secure.run("acl", "allow", "User:support", "write", "--topic", "d.dlq")
     assert "1 failed again" in remote(
         secure, "support", "dlq", "replay", "d", code=1)
 

@@ -146,16 +146,16 @@ def test_an_operator_can_forget_the_state_or_everything(op):
 def test_it_can_be_renamed_there_and_back(op):
     op.declare().count_to(10)
     for old, new, count in ("p", "q", 20), ("q", "p", 30):
-        text = (f"pipelines = {{ {old} = {{ state = 'absent' }},\n"
-                f"  {new} = {{ {op.keys}, paused = true }} }}")
-        op.apply(text)
+        op.apply(f"pipelines = {{ {old} = {{ {op.keys}, paused = true }},\n"
+                 f"  {new} = {{ {op.keys}, paused = true }} }}")
         op.run("group", "reset", "--yes", "--from-sql",
                f"select 'tidemark.pipeline.{new}' as group_id, topic, "
                "partition, offset from offsets "
                f"where group_id = 'tidemark.pipeline.{old}'")
         op.run("produce", f"{new}.state", "--records", data=op.run(
             "consume", f"{old}.state", "--to", "end", "--json"))
-        op.apply(text.replace("paused = true", ""))
+        op.apply(f"pipelines = {{ {old} = {{ state = 'absent' }},\n"
+                 f"  {new} = {{ {op.keys} }} }}")
         op.send_ones(10)
         op.read("out", count)
     op.check_sums(30)

@@ -292,7 +292,7 @@ def test_an_undo_restores_the_whole_view(site, start_broker):
     site.plugin("late", "return { api = 1, on_fetch = function() end, init = "
                 "function(_, at) assert(at.generation == 1, 'late') end }")
     assert "the change was undone" in site.apply(
-        ORDERS + view("serializers = 'late'"), code=1)
+        ORDERS + view("serializers = 'late'"), "--allow-reveal", code=1)
     assert site.rows(STORED) == [("eu", "orders", '["a"]')]
     assert site.rows("select generation from plugin_attachments") == [(1,)]
 
@@ -303,8 +303,8 @@ def test_an_old_file_does_not_widen_a_view_of_an_unmasked_source(
     site.start(start_broker, source_with(MASK) + view("select = 'id'"))
     elsewhere = Site(site.path / "elsewhere")
     elsewhere.broker = site.broker
-    elsewhere.apply(source_with(""))
-    assert "the serializers of its source differ" in hang_up(
+    elsewhere.apply(source_with(""), "--allow-reveal")
+    assert "needs `tidemark apply --allow-reveal`" in hang_up(
         site, source_with(MASK) + view(""))
     assert site.rows(STORED) == [("eu", "orders", '["id"]')]
 

@@ -44,7 +44,8 @@ views = {{
 groups = {{
   ["*"] = {{ queue = {{ start = "earliest", deliveries = 100, lock = "1h",
                         dead_letter = false }} }},
-  ["routed*"] = {{ queue = {{ start = "earliest", router = "picky" }} }},
+  ["routed*"] = {{ queue = {{ start = "earliest", router = "picky",
+                              dead_letter = false }} }},
 }}
 """
 
@@ -183,7 +184,8 @@ def test_a_queue_waits_for_a_disabled_mask(site, bootstrap, raw):
           "disabled: serializer mask is disabled" in site.broker.log())
     with share.Member(bootstrap, "disabled", "disabled") as member:
         assert member.fetch(wait=500) == []
-        site.apply(CONFIG + 'topics.disabled.serializers = { "dropper" }')
+        site.apply(CONFIG + 'topics.disabled.serializers = { "dropper" }',
+                   "--allow-reveal")
         assert offsets(member.take(3)) == [0, 1, 2]
 
 

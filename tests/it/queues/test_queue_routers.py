@@ -201,7 +201,7 @@ def test_a_batch_that_is_slow_as_a_whole_loses_no_record(queue):
 
 @pytest.mark.slow
 def test_only_a_long_series_of_endless_loops_disables_a_router(queue):
-    queue.serve("'obeys'", **REAL_PLUGIN_TIME)
+    queue.serve("'obeys'", "dead_letter = false", **REAL_PLUGIN_TIME)
     queue.send(*([b"loop"] * 7 + [b"good"]) * 2)
     with queue.member() as member:
         member.acknowledge(gets(member, 7, 15))

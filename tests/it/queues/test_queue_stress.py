@@ -222,7 +222,7 @@ class World:
         delete_records(boss, "doomed", -1)
 
     def apply(self, _, rng):
-        self.site.apply(config(rng))
+        self.site.apply(config(rng), "--allow-delete")
 
     def repeat(self, action, seed):
         rng = random.Random(seed)
