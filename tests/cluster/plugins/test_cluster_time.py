@@ -19,7 +19,8 @@ TELLS = """return { api = 1, needs = { "time" },
 STAMPS = """return { api = 1, needs = { "time" },
   on_produce = function() return { value = tostring(tm.time.now()) } end }"""
 CONFIG = """
-topics = { src = {}, out = {}, soon = {}, unique = {}, told = {},
+topics = { out = {}, soon = {}, unique = {}, told = {},
+  src = { config = { ["retention.ms"] = -1 } }, -- `produce` has the wrong clock
   stamped = { partitions = 3, serializers = { "stamps" } } }
 pipelines = {
   p = { from = "src", to = "out", processor = { "delay", by = "30m" } },

@@ -69,10 +69,11 @@ def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
 @pytest.mark.slow
 def test_librdkafka_does_not_wait_at_brokers_without_work(new_cluster):
     """Otherwise each job would cost two waits, and the test would time out."""
-    cluster = new_cluster(config=CONFIG)
+    cluster = new_cluster(config="""groups = { g = { queue = {
+      start = "earliest", router = "by-key" } } }""")
     cluster.start().create("t", 3)
     cluster.wait_in_sync("t")
-    cluster.produce("t", [b'{"id":1}'] * 1000, 0)
+    cluster.produce("t", [b"job"] * 1000, 0, key=[b"1"] * 1000)
     seen = []
     with contextlib.closing(ShareConsumer({
             "bootstrap.servers": cluster.bootstrap, "group.id": "g",
