@@ -8,7 +8,7 @@ import confluent_kafka
 import pytest
 
 import calls
-from backups import backup, read, run, write
+from backups import backup, run, write
 from node import Node
 from waiting import until
 
@@ -42,8 +42,8 @@ def restore_later(folder: Path, copy: Node, days: int) -> dict[str, str]:
     copy.start(CLOCK_FILE=clock)
     with copy.connect() as connection:
         calls.create(connection, "canary", **{"retention.ms": "1"})
-    write(copy, "canary", b"old")
-    until(lambda: not read(copy, "canary"))
+        write(copy, "canary", b"old")
+        until(lambda: calls.look_up(connection, "canary", -2)[0] == 1)
     return {row["subject"]: row["text"] for row in rows if "subject" in row}
 
 
