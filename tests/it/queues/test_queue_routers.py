@@ -223,7 +223,7 @@ def test_only_a_long_series_of_endless_loops_disables_a_router(queue):
 @pytest.mark.slow
 @pytest.mark.parametrize("more,size,most", [
     ("dead_letter = true", 1, 10), ("dead_letter = true", 20000, 10),
-    ("", 1, 100)])
+    ("dead_letter = false", 1, 100)])
 def test_open_records_wait_for_an_endless_router(queue, more, size, most):
     queue.plugin("obeys", GIVES_TO % "nobody")
     queue.serve("'obeys'", more, **REAL_PLUGIN_TIME)
