@@ -297,7 +297,7 @@ static void apply_note(struct cli *cli, const char *folder)
 }
 
 /* policy_order_core.h says which changes of security come before the topics.
- * The others are the last request, because they may lock the caller out. */
+ * No request follows the other ones, because they may lock the caller out. */
 static int apply_run(struct cli *cli, const char *folder,
                      const struct plan *plan, struct apply *apply)
 {

@@ -244,8 +244,8 @@ class Cluster:
             c, topic, data, partition=index))["BaseOffset"]
 
     def wait_settled(self, topic, index=0):
-        """Until the leader has committed all that it had at its election. With
-        too small an ISR, a read may end at an older high watermark before."""
+        """Until the leader has committed the log that it was elected with.
+        Before that, a read may end early if the ISR is too small."""
         self.at_leader(topic, index, lambda c: c.call(
             "ListOffsets", 5, ReplicaId=-1, Topics=[{
                 "Name": topic, "Partitions": [{

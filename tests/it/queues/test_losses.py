@@ -371,7 +371,7 @@ def test_a_loss_outlives_its_topic_and_the_next_one_of_that_name(site):
 def test_retention_waits_while_output_is_too_old_for_its_target(site):
     site.declare(hours=2000, pipeline="")
     site.put(5, hours=1000)
-    until(lambda: "retention" in str(site.status()["error"]))
+    site.status(says="retention")
     site.declare(hours=1, pipeline="paused = true")
     site.await_wait(0)
     site.declare(more="topics.out.config = { ['retention.ms'] = -1 }",
